@@ -21,7 +21,7 @@ import (
 const (
 	// fetchWindow is the maximum number of outstanding block requests per fetch. See fetchBuffer.
 	fetchWindow = 512
-	// writeBatchBlocks and writeBatchBytes limit one write to the store.
+	// writeBatchBlocks and writeBatchBytes limit the arrivals that are handled at once. The latter also limits a write.
 	writeBatchBlocks = 256
 	writeBatchBytes  = 8 << 20
 	// arrivalBuffer is how many blocks from members can queue up during a write. Those from bitswap all
@@ -177,15 +177,16 @@ type fetch struct {
 	progress    func(blocks, bytes uint64)
 	permit      func(context.Context) error // Fetch's more callback; nil once it has been called
 	tokens      *ratelimit.Reservation
-	buffered    *bufferGauge // of the current session
-	blockSize   int          // estimated size of the next blocks
-	base        *basePin     // the earlier pin whose shared subtrees are skipped; nil: traverse the entire DAG
-	stalled     bool         // a bitswap session has stalled
-	overflowed  bool         // the last session had no room for a block
-	denied      bool         // every member has denied having the pending blocks, and none has arrived since
-	supplier    peer.ID      // the member that a search has just found, or ""
-	receiver    peer.ID      // the member through which the content was pinned, or ""
-	needOrigins func()       // ends the delay before the origins are dialled
+	buffered    *bufferGauge  // of the current session
+	reorder     reorderBuffer // of the current session
+	blockSize   int           // estimated size of the next blocks
+	base        *basePin      // the earlier pin whose shared subtrees are skipped; nil: traverse the entire DAG
+	stalled     bool          // a bitswap session has stalled
+	overflowed  bool          // the last session had no room for a block
+	denied      bool          // every member has denied having the pending blocks, and none has arrived since
+	supplier    peer.ID       // the member that a search has just found, or ""
+	receiver    peer.ID       // the member through which the content was pinned, or ""
+	needOrigins func()        // ends the delay before the origins are dialled
 
 	download    *peerfetch.Download
 	prefetching bool       // missing holds the blocks that a downloader has listed, instead of the traversal's
@@ -298,9 +299,9 @@ func (f *fetch) checkpoint(ctx context.Context) error {
 	return f.awaitPermit(ctx)
 }
 
-// advance traverses local blocks until fetchWindow blocks are missing or pending, or the traversal ends.
+// advance traverses local blocks until fetchWindow blocks are missing or in transit, or the traversal ends.
 func (f *fetch) advance(ctx context.Context) error {
-	for n := 0; len(f.missing)+len(f.pending) < fetchWindow; n++ {
+	for n := 0; len(f.missing)+f.inTransit() < fetchWindow; n++ {
 		if n%256 == 255 {
 			if err := f.checkpoint(ctx); err != nil {
 				return err

@@ -40,6 +40,9 @@ func (b *fetchBuffer) awaitRoom(ctx context.Context) {
 	}
 }
 
+// full reports whether the budget is used up.
+func (b *fetchBuffer) full() bool { return b.held.Load() > b.budget }
+
 // bufferGauge counts the bytes that one session has received and not yet written.
 type bufferGauge struct {
 	all *fetchBuffer
@@ -49,9 +52,9 @@ type bufferGauge struct {
 // part returns the bytes of the budget that are meant for this session.
 func (g *bufferGauge) part() int64 { return max(g.all.budget/g.all.sessions.Load(), minSessionBytes) }
 
-// window returns how many blocks of a size the session may have requested at once.
-func (g *bufferGauge) window(blockSize int) int {
-	return int(min(max(g.part()/int64(max(blockSize, 1)), 1), fetchWindow))
+// window returns how many blocks of a size the session may have requested at once, beside the bytes that it holds back.
+func (g *bufferGauge) window(blockSize, heldBack int) int {
+	return int(min(max((g.part()-int64(heldBack))/int64(max(blockSize, 1)), 1), fetchWindow))
 }
 
 // admit counts a received block if there is room for it.

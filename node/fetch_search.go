@@ -48,7 +48,7 @@ func (f *fetch) useFinding(ctx context.Context, found peerfetch.Finding) error {
 		return nil
 	}
 	f.buffered.add(len(found.Block.RawData()))
-	if err := f.store(ctx, []blocks.Block{found.Block}); err != nil {
+	if err := f.store(ctx, []blocks.Block{found.Block}, true); err != nil {
 		return err
 	}
 	return errNextRound

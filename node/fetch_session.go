@@ -103,13 +103,24 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 	defer search.running.Wait()
 	defer cancel()
 	defer f.requeue()
+	f.reorder = newReorderBuffer(min(maxReorderDelay, f.node.config.StallTimeout/8))
+	err := f.transfer(ctx, requests, arrivals, rest, &search, again)
+	if f.reorder.held > 0 && (err == nil || err == errNextRound || err == errStalled) {
+		return cmp.Or(f.store(ctx, nil, true), err)
+	}
+	return err
+}
+
+// transfer is the loop of session.
+func (f *fetch) transfer(ctx context.Context, requests *requestGroup, arrivals <-chan blocks.Block, rest <-chan []cid.Cid,
+	search *memberSearch, again <-chan struct{}) error {
 	stall := time.NewTimer(f.node.config.StallTimeout)
 	defer stall.Stop()
 	for {
 		if f.permit != nil && !f.atRoot() && len(f.missing) > 0 {
 			return errNextRound
 		}
-		if len(f.missing) > 0 && (len(f.pending) == 0 || search.result == nil && f.requestable() >= max(f.buffered.window(f.blockSize)/8, 1)) {
+		if len(f.missing) > 0 && (len(f.pending) == 0 || search.result == nil && f.requestable() >= max(f.buffered.window(f.blockSize, 0)/8, 1)) {
 			if err := f.request(ctx, requests); err != nil {
 				return err
 			}
@@ -121,11 +132,15 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 		}
 		select {
 		case b := <-arrivals:
-			if err := f.store(ctx, drainArrivals(b, arrivals)); err != nil {
+			if err := f.store(ctx, drainArrivals(b, arrivals), f.node.fetchBuffer.full()); err != nil {
 				return err
 			}
 			stall.Reset(f.node.config.StallTimeout)
 			search.postpone()
+		case <-f.reorder.due():
+			if err := f.store(ctx, nil, true); err != nil {
+				return err
+			}
 		case size := <-requests.overflow:
 			return f.endOverflow(ctx, arrivals, size)
 		case <-search.due:
@@ -148,13 +163,16 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 
 // requestable returns how many of the missing blocks fit in the session's window.
 func (f *fetch) requestable() int {
-	return min(len(f.missing), max(f.buffered.window(f.blockSize)-len(f.pending), 0))
+	return min(len(f.missing), max(f.buffered.window(f.blockSize, f.reorder.bytes)-f.inTransit(), 0))
 }
+
+// inTransit returns how many of the pending blocks have not arrived.
+func (f *fetch) inTransit() int { return len(f.pending) - f.reorder.held }
 
 // endOverflow stores what has arrived before a block of the given size found no room.
 func (f *fetch) endOverflow(ctx context.Context, arrivals <-chan blocks.Block, size int) error {
 	for len(arrivals) > 0 {
-		if err := f.store(ctx, drainArrivals(<-arrivals, arrivals)); err != nil {
+		if err := f.store(ctx, drainArrivals(<-arrivals, arrivals), true); err != nil {
 			return err
 		}
 	}
@@ -172,12 +190,14 @@ func (f *fetch) markUnavailable(rest []cid.Cid) {
 	for _, c := range rest {
 		if _, requested := f.pending[dag.Key(c)]; requested {
 			delete(f.pending, dag.Key(c))
+			f.reorder.settle(c)
 			f.unavailable = append(f.unavailable, c)
 		}
 	}
 }
 
 func (f *fetch) requeue() {
+	f.reorder = reorderBuffer{}
 	for k, c := range f.pending {
 		f.missing = append(f.missing, c)
 		delete(f.pending, k)
@@ -198,12 +218,25 @@ func drainArrivals(first blocks.Block, arrivals <-chan blocks.Block) []blocks.Bl
 	return batch
 }
 
-// store writes received blocks and continues the traversal from them.
-func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
-	if err := f.writeAndVisit(ctx, batch); err != nil {
-		return err
+// batchLen returns how many of the blocks make up the next write.
+func batchLen(ready []blocks.Block) (n int) {
+	for size := 0; n < len(ready) && size < writeBatchBytes; n++ {
+		size += len(ready[n].RawData())
 	}
-	f.progress(f.totals())
+	return n
+}
+
+// store writes received blocks and continues the traversal from them. Without flush, some may stay in f.reorder.
+func (f *fetch) store(ctx context.Context, arrived []blocks.Block, flush bool) error {
+	f.denied = f.denied && len(arrived) == 0
+	for ready := f.reorder.add(arrived, flush); len(ready) > 0; {
+		n := batchLen(ready)
+		if err := f.writeAndVisit(ctx, ready[:n]); err != nil {
+			return err
+		}
+		ready = ready[n:]
+		f.progress(f.totals())
+	}
 	if f.prefetching {
 		return nil
 	}
@@ -240,7 +273,6 @@ func (f *fetch) writeAndVisit(ctx context.Context, batch []blocks.Block) error {
 		return err
 	}
 	f.node.counters.addFetched(wanted)
-	f.denied = false
 	f.download.Stored(wanted, outside)
 	if f.prefetching {
 		f.prefetched.Blocks += uint64(len(wanted))
@@ -337,6 +369,7 @@ func (f *fetch) request(ctx context.Context, requests *requestGroup) error {
 			continue
 		}
 		f.pending[dag.Key(c)] = c
+		f.reorder.expect(c)
 		cids = append(cids, c)
 	}
 	f.missing = later
