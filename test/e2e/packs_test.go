@@ -98,3 +98,63 @@ func TestLostPacks(t *testing.T) {
 		t.Errorf("the peer alone serves %d bytes, %v", len(got), err)
 	}
 }
+
+// scrubNow runs a scrub to its end.
+func (p *testPeer) scrubNow() {
+	p.t.Helper()
+	began := time.Now()
+	p.mustCtl(time.Minute, "scrub", "start")
+	eventually(p.t, time.Minute, "the scrub ends", func(ctx context.Context) error {
+		all, err := p.rest.Scrub(ctx, api.ScrubRequest{})
+		if err == nil && (all[0].Last == nil || all[0].Last.Ended.Before(began) || all[0].Last.PinsLost > 0) {
+			return fmt.Errorf("%+v", all[0])
+		}
+		return err
+	})
+}
+
+// A scrub migrates the blocks of a release. That release can read them while the version is held. Afterwards
+// the small blocks move to packs, which Kubo can import.
+func TestScrubMigratesBlocks(t *testing.T) {
+	eachRelease(t, func(t *testing.T, release string) {
+		const leaves = 256
+		p := newPeerOf(t, release, workDir(t), "peer")
+		p.startReady()
+		content, params := make([]byte, leaves*16<<10), api.NewAddParams()
+		_, _ = rand.NewChaCha8([32]byte{58}).Read(content) // never fails
+		params.Chunker = "size-16384"
+		small, err := p.addBytes(t.Context(), content, params)
+		if err != nil {
+			t.Fatal(err)
+		}
+		old, files := p.program, map[api.Cid][]byte{small: content}
+		p.addLarge(seeded(t), files)
+
+		p.env[holdVersion] = "true"
+		p.restartWith("")
+		p.scrubNow()
+		delete(p.env, holdVersion)
+		p.restartWith(old)
+		p.hasOnDisk(files)
+
+		p.restartWith("")
+		eventually(t, startTime, "the version is raised", func(ctx context.Context) error {
+			id, err := p.rest.ID(ctx)
+			if _, held := os.Stat(filepath.Join(p.dir, "ipfs", "holdfast-no-packs")); err == nil && (id.ClusterVersion < api.PromisesSince || held == nil) {
+				return fmt.Errorf("version %d", id.ClusterVersion)
+			}
+			return err
+		})
+		p.scrubNow()
+		p.mustCtl(time.Minute, "ipfs", "gc")
+		p.restartWith("")
+		p.hasOnDisk(files)
+
+		kubo := kuboUser{t, kuboCLI(t), t.TempDir(), ""}
+		kubo.run(nil, "init", "--empty-repo", "--profile", "test,pebbleds")
+		kubo.run(nil, append([]string{"dag", "import", "--pin-roots=false"}, glob(t, p.dir, "ipfs/pebbleds-packs/*.car")...)...)
+		if n := len(strings.Fields(kubo.run(nil, "refs", "local"))); n < leaves/2 { // the last 2 MiB may still be queued
+			t.Errorf("the packs have %d blocks of %d", n, leaves)
+		}
+	})
+}
