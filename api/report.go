@@ -45,6 +45,9 @@ type PeerReport struct {
 	Doubts []Doubt `json:",omitempty"`
 	// Stopping marks the last report of a peer that is shutting down.
 	Stopping bool `json:",omitempty"`
+	// Shutdowns lists the stopped peers that this peer knows of, in case the leader does not. It is nil from
+	// older versions, and in a PeerView.
+	Shutdowns []Shutdown `json:",omitempty" codec:",omitempty"`
 	// Process identifies the reporting process, and Seq numbers its reports, which can arrive out of
 	// order. Both are 0 from older versions.
 	Process, Seq uint64 `json:",omitempty"`
@@ -69,6 +72,13 @@ type PeerReport struct {
 	// Has is the version of the leader's view that the peer has, so that the reply can omit what has not
 	// changed. It is nil from older versions, and in a PeerView.
 	Has *ViewVersion `json:",omitempty"`
+}
+
+// Shutdown is the clean shutdown of a peer that is not up again yet.
+type Shutdown struct {
+	Peer    peer.ID       `json:",omitempty"`
+	Process uint64        // the PeerReport.Process that stopped
+	Age     time.Duration // how long ago the peer stopped
 }
 
 // Stalls counts the fetches of one process that have stopped or resumed.
@@ -103,6 +113,8 @@ type Digest struct {
 	// Since, unless 0, is the revision in the report's Has. Peers then omits peers that have not changed
 	// after it.
 	Since uint64 `json:",omitempty"`
+	// Shutdowns lists all stopped peers, whatever Since is. It is nil from older versions.
+	Shutdowns []Shutdown `json:",omitempty" codec:",omitempty"`
 }
 
 // Absence returns the evidence that the peer is down. It is meaningless for a peer that is up.
@@ -132,6 +144,9 @@ type PeerView struct {
 	// Undialable reports that the peer is connected to the leader but accepts no connection at its
 	// addresses, as behind NAT.
 	Undialable bool `json:",omitempty"`
+	// Stopped is when the peer shut down cleanly, by the local clock. It is zero once the peer is up again or its
+	// next process has failed.
+	Stopped time.Time `json:"-" codec:"-"`
 }
 
 // ReplicaReport is what a peer reports about its replica of the pinset, so that the

@@ -41,6 +41,8 @@ func (m *Monitor) Receive(_ context.Context, from peer.ID, report api.PeerReport
 	if report.Has != nil {
 		has, report.Has = *report.Has, nil
 	}
+	m.adoptShutdowns(report.Shutdowns, now)
+	report.Shutdowns = nil
 	m.detectDuplicates(report, now)
 	if !m.isStale(m.peers[from], report, now) {
 		m.applyReport(m.peers[from], report, now)
@@ -65,6 +67,10 @@ func (m *Monitor) checkTimeouts(leading bool, members []peer.ID, now time.Time) 
 			s.goodReports = 0
 			s.downEarly = silent < m.cfg.DownAfter && (s.downEarly || s.view.State != api.PeerDown)
 			m.setState(s, api.PeerDown, now)
+			// Refusals can be left over from before the first report of its next process.
+			if silent >= m.cfg.RefusedAfter && !s.view.Report.Stopping {
+				m.closeShutdown(id)
+			}
 		case s.downEarly:
 			// Its process is back, so it gets the normal time to report.
 			s.downEarly = false
@@ -91,8 +97,8 @@ func (m *Monitor) setLeading(leading bool, now time.Time) {
 		for _, view := range m.digest { // the last leader's view, however old
 			view.Report.Wall, view.Skew = time.Time{}, 0 // unknown until the next report
 			last := m.shutdowns[view.Report.Peer]
-			if last.process == view.Report.Process && !last.at.IsZero() && now.Sub(last.at) < m.cfg.DownAfter {
-				view.Report.Stopping = true
+			if last.open() && (last.follows(&view.Report) || last.at.After(m.digestAt)) {
+				view.Report.Process, view.Report.Stopping = last.process, true
 			}
 			m.peers[view.Report.Peer] = &peerStatus{view: view, lastReport: now, unreported: true}
 		}
@@ -121,6 +127,7 @@ func (m *Monitor) syncMembers(members []peer.ID, now time.Time) {
 	for _, id := range slices.Sorted(maps.Keys(m.peers)) {
 		m.sorted = append(m.sorted, m.peers[id])
 	}
+	maps.DeleteFunc(m.shutdowns, func(id peer.ID, _ shutdown) bool { return m.peers[id] == nil })
 	if len(before) > 0 {
 		m.version.Epoch = newEpoch() // a digest of changes cannot express a removal
 		m.signalChange()
@@ -129,15 +136,6 @@ func (m *Monitor) syncMembers(members []peer.ID, now time.Time) {
 
 // newEpoch returns a random number other than 0, which means no version.
 func newEpoch() uint64 { return rand.Uint64() | 1 }
-
-// recordShutdown remembers that a peer is stopping, in case this peer becomes leader before it returns.
-func (m *Monitor) recordShutdown(report api.PeerReport) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	now := time.Now()
-	maps.DeleteFunc(m.shutdowns, func(_ peer.ID, last shutdown) bool { return now.Sub(last.at) >= m.cfg.DownAfter })
-	m.shutdowns[report.Peer] = shutdown{process: report.Process, at: now}
-}
 
 // isStale reports whether a report was overtaken by a newer one from the same process or by its
 // shutdown report. It compares sequence numbers, because clocks can be set back across a restart.
@@ -155,6 +153,9 @@ func (m *Monitor) isStale(s *peerStatus, report api.PeerReport, now time.Time) b
 // applyReport updates a peer's state from its report. The caller holds m.mu.
 func (m *Monitor) applyReport(s *peerStatus, report api.PeerReport, now time.Time) {
 	s.takeSettings(&report)
+	if report.Stopping != s.view.Report.Stopping {
+		m.signalChange() // placement avoids a stopped peer
+	}
 	s.view.Report, s.lastReport, s.unreported, s.reported = report, now, false, true
 	if report.NodeError != "" {
 		s.goodReports = 0
@@ -167,6 +168,9 @@ func (m *Monitor) applyReport(s *peerStatus, report api.PeerReport, now time.Tim
 	s.neverUp = false
 	if first || s.goodReports >= reportsToRecover {
 		m.setState(s, api.PeerUp, now)
+	}
+	if s.view.State == api.PeerUp && !report.Stopping {
+		m.closeShutdown(report.Peer)
 	}
 }
 

@@ -26,7 +26,7 @@ const (
 // digestFor returns the leader's answer to a report: the peers that changed after the version that
 // the sender has, or all of them if that is not a version of this leader. The caller holds m.mu.
 func (m *Monitor) digestFor(has api.ViewVersion, seq uint64, now time.Time) api.Digest {
-	digest := api.Digest{Leader: m.cfg.Self}
+	digest := api.Digest{Leader: m.cfg.Self, Shutdowns: m.openShutdowns(now)}
 	if has.Epoch == m.version.Epoch && has.Revision <= m.version.Revision {
 		digest.Since = has.Revision
 	}
@@ -115,6 +115,7 @@ func (m *Monitor) storeDigest(digest api.Digest, sent time.Time) {
 		}
 	}
 	m.digestAt = sent
+	m.storeShutdowns(digest, sent)
 	if changed {
 		m.signalChange()
 	}

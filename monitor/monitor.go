@@ -79,18 +79,12 @@ type Monitor struct {
 	version       api.ViewVersion         // of peers on the leader, and of digest on a follower
 	digest        []api.PeerView          // on a follower, the leader's last view
 	digestAt      time.Time               // when digest was current; zero if there is none
-	shutdowns     map[peer.ID]shutdown    // recent shutdown reports, which followers receive too
+	shutdowns     map[peer.ID]shutdown    // on followers too
 	leaderless    map[peer.ID]leaderless
 	delivered     deliveredSettings
 	polled        time.Time
 	pendingEvents []transition
 	emitting      bool
-}
-
-// shutdown records the final report of a process.
-type shutdown struct {
-	process uint64
-	at      time.Time
 }
 
 type transition struct {

@@ -93,25 +93,23 @@ func (m *Monitor) check(leading bool) time.Time {
 	return now
 }
 
-// shutdownReportTimeout bounds the sending of the shutdown report.
+// shutdownReportTimeout bounds the building of the shutdown report, and then its sending.
 const shutdownReportTimeout = time.Second
 
-// reportShutdown announces a clean shutdown, so that it is not mistaken for a crash. A follower
-// notifies the leader; the leader notifies all possible successors.
+// reportShutdown announces a clean shutdown, so that it is not mistaken for a crash. It notifies all
+// peers, because there may be no leader, or the leader may stop next.
 func (m *Monitor) reportShutdown(ctx context.Context) {
-	leader, known := m.deps.Leader()
-	if !known {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownReportTimeout)
+	collecting, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownReportTimeout)
 	defer cancel()
-	report := m.nextReport(ctx)
+	report := m.nextReport(collecting) // a slow node must not use up the time for sending
+	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), shutdownReportTimeout)
+	defer cancel()
 	report.Stopping = true
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for _, view := range m.View() {
-		id := view.Report.Peer
-		if id == m.cfg.Self || view.State == api.PeerDown || leader != m.cfg.Self && id != leader {
+	leader, _ := m.deps.Leader()
+	for _, id := range m.deps.Members() {
+		if view, _ := m.Lookup(id); id == m.cfg.Self || id != leader && view.State == api.PeerDown && view.Silent >= m.cfg.SuspectAfter {
 			continue
 		}
 		wg.Go(func() { _, _ = m.deps.Sender.Report(ctx, id, report) }) // best effort
@@ -147,7 +145,7 @@ func (m *Monitor) nextReport(ctx context.Context) api.PeerReport {
 	report.Doubled = m.doubled()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	report.Has = new(m.version)
+	report.Has, report.Shutdowns = new(m.version), m.openShutdowns(time.Now())
 	return report
 }
 

@@ -73,6 +73,7 @@ func (m *Monitor) Lookup(id peer.ID) (view api.PeerView, known bool) {
 
 // addAge adjusts a copy from the cached view for the age of the leader's reply. The caller holds m.mu.
 func (m *Monitor) addAge(view *api.PeerView, age time.Duration, leader peer.ID) {
+	view.Stopped = m.shutdowns[view.Report.Peer].since
 	if view.Silent += age; leader == m.cfg.Self {
 		view.Silent = 0 // just elected; setLeading restarts the timers
 	}
@@ -99,7 +100,7 @@ func (m *Monitor) appendLeadersView(out []api.PeerView, selected func(peer.ID) b
 // viewOf returns the leader's view of one peer. The caller holds m.mu.
 func (m *Monitor) viewOf(s *peerStatus, now, wall time.Time) api.PeerView {
 	view := s.view
-	view.Silent = now.Sub(s.lastReport)
+	view.Silent, view.Stopped = now.Sub(s.lastReport), m.shutdowns[view.Report.Peer].since
 	if reported := view.Report.Wall; !reported.IsZero() && view.Report.Peer != m.cfg.Self {
 		// Advance the reported time by its age and compare it with the current clock, which may just have been set.
 		view.Skew = reported.Add(view.Silent).Sub(wall)

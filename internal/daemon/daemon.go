@@ -81,6 +81,7 @@ type Daemon struct {
 	logger     *slog.Logger
 	ready      chan struct{}
 	stage      atomic.Pointer[string] // current startup stage
+	failed     atomic.Bool            // it is stopping because of an error, and will not restart by itself
 	membership *join.Membership
 	settings   *reload.Settings
 	metrics    *telemetry.Metrics
@@ -211,6 +212,7 @@ func (d *Daemon) Run(ctx context.Context) (err error) {
 	default:
 		err = UnlessStopped(ctx, err)
 	}
+	d.failed.Store(ctx.Err() == nil && !errors.Is(err, divergence.ErrDiverged))
 	return errors.Join(err, listeners.Stop(), components.Stop())
 }
 
