@@ -1,6 +1,7 @@
 package allocator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -93,7 +94,7 @@ func (s *placement) reasonText(i int) string {
 		return "not chosen: its tags do not meet the pin's require or avoid constraints"
 	}
 	if s.all[i].Resting {
-		return "not chosen: it is in maintenance, and other peers meet the minimum"
+		return "not chosen: " + cmp.Or(s.all[i].Why, "it is in maintenance") + ", and other peers meet the minimum"
 	}
 	text := fmt.Sprintf("not chosen: %d %s enough, and other peers rank higher",
 		s.Max, english.PluralWord(s.Max, "replica is", "replicas are"))

@@ -24,7 +24,7 @@ type Candidate struct {
 	// Leaving marks a peer that is being drained. It gets no new replicas and its own do not count, but
 	// while it is live it stays allocated until the caller has seen the new copies complete.
 	Leaving bool
-	// Resting marks a peer in maintenance. It keeps its replicas and gets new ones only to meet a pin's
+	// Resting marks a peer that is in maintenance or has just stopped. It keeps its replicas and gets new ones only to meet a pin's
 	// minimum.
 	Resting bool
 	Most    uint64 // size limit in bytes for pins that it fetches; 0 means no limit

@@ -84,6 +84,9 @@ func (c *Decider) Look(excluded map[peer.ID]bool) (candidates []allocator.Candid
 			candidate.Live = !v.State.Lost() || time.Since(v.Since) < c.cfg.BelowMaxGrace || candidate.Resting || paused
 			candidate.Tags, candidate.Silent = v.Report.Tags, v.Report.Version == ""
 			candidate.Why = unusableReason(v)
+			if candidate.Usable && v.Report.Stopping { // it counts as up for a few more seconds
+				candidate.Resting, candidate.Why = true, "it has stopped"
+			}
 			if c.deps.Peers.Draining(id) {
 				candidate.Usable, candidate.Leaving, candidate.Why = false, true, "it is being drained"
 			}

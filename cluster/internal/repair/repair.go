@@ -79,7 +79,7 @@ func (r *Repairer) EndTerm() {
 	r.setLost(nil)
 }
 
-// setLost records the lost peers for Lost to report, except those in maintenance.
+// setLost records the lost peers for Lost to report, except those that keep their pins.
 func (r *Repairer) setLost(lost losses) {
 	ids := slices.Collect(maps.Keys(lost))
 	ids = slices.DeleteFunc(ids, func(id peer.ID) bool { return lost[id].urgency == noPins })
@@ -143,6 +143,9 @@ func (r *Repairer) LostBlocked() (notes []string, belowMinimum uint64) {
 		if rest := r.Peers.Rests(id); !rest.Until.IsZero() {
 			out = append(out, fmt.Sprintf("%s is %s and in maintenance until %s: its %d pins are not moved",
 				r.Peers.Called(id), describeLoss(view), rest.Until.Format(time.RFC3339), pins[id]))
+		} else if left := r.restartGrace(view); left > 0 {
+			out = append(out, fmt.Sprintf("%s was shut down cleanly: its %d pins wait for it until %s (repair.below_max_grace), unless it is drained or removed",
+				r.Peers.Called(id), pins[id], r.Peers.Now().Add(left).UTC().Format(time.RFC3339)))
 		} else if wait > 0 {
 			out = append(out, fmt.Sprintf("%s is %s: those of its %d pins that still have their minimum are moved in %s unless it returns",
 				r.Peers.Called(id), describeLoss(view), pins[id], wait.Round(time.Second)))

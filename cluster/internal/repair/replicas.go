@@ -45,7 +45,7 @@ type replicaSource struct {
 type urgency int
 
 const (
-	// noPins: the peer is in maintenance and keeps its pins. Its replicas still do not count as live,
+	// noPins: the peer is in maintenance or restarting, and keeps its pins. Its replicas still do not count as live,
 	// so that the loss of another holder gets the right priority.
 	noPins       urgency = iota
 	belowMinimum         // pins with fewer live replicas than their minimum
@@ -72,7 +72,7 @@ func (l losses) live(pin api.Pin) int {
 	return live
 }
 
-// held counts the holders of a pin that are live or in maintenance.
+// held counts the holders of a pin that are live, in maintenance or restarting.
 func (l losses) held(pin api.Pin) int {
 	held := 0
 	for _, holder := range pin.Allocations {
@@ -137,7 +137,7 @@ func (r *replicaSource) Due() *mover.Work {
 }
 
 // lost returns the lost peers. A peer within its grace period is never lost (INV-CALM). For the
-// effect of maintenance, see docs/internals/decisions/repair.md.
+// effect of maintenance and of a clean shutdown, see docs/internals/decisions/repair.md.
 func (r *Repairer) lost() losses {
 	members := r.Peers.Members()
 	views := r.Monitor.View()
@@ -159,7 +159,7 @@ func (r *Repairer) lost() losses {
 			continue
 		}
 		switch down := time.Since(views[i].Since); {
-		case down >= r.BelowMinGrace && !r.Peers.Rests(id).Until.IsZero():
+		case down >= r.BelowMinGrace && (!r.Peers.Rests(id).Until.IsZero() || r.restartGrace(views[i]) > 0):
 			lost[id] = loss{since: views[i].Since}
 		case down >= r.BelowMaxGrace:
 			lost[id] = loss{since: views[i].Since, urgency: maxUrgency}
@@ -168,6 +168,14 @@ func (r *Repairer) lost() losses {
 		}
 	}
 	return lost
+}
+
+// restartGrace returns how much longer a peer that shut down cleanly keeps all its pins, or 0.
+func (r *Repairer) restartGrace(view api.PeerView) time.Duration {
+	if view.Stopped.IsZero() || r.Peers.Draining(view.Report.Peer) {
+		return 0
+	}
+	return max(0, r.BelowMaxGrace-time.Since(view.Stopped))
 }
 
 // changed reports whether the lost peers differ from lost, ignoring peers with no pins left.
