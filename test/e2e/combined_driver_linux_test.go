@@ -42,7 +42,7 @@ type processes struct {
 func startProcesses(t *testing.T, s model.Setup) *processes {
 	c := &processes{t: t, setup: s, stopped: map[*fixture.Peer]bool{}, frozen: map[*fixture.Peer]bool{}, gone: map[*fixture.Peer]bool{}}
 	c.d = fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), Prepare: func(_ *fixture.Deployment, p *fixture.Peer) { c.prepare(p) },
-		Env: []string{"CLUSTER_REPAIR_BELOW_MAX_GRACE=10s", fmt.Sprint("CLUSTER_PINS_BYTES_PER_SECOND=", s.FetchRate)}})
+		Env: []string{fmt.Sprint("CLUSTER_REPAIR_BELOW_MAX_GRACE=", model.Grace), fmt.Sprint("CLUSTER_PINS_BYTES_PER_SECOND=", s.FetchRate)}})
 	for len(c.peers) < s.Peers {
 		c.Join()
 	}
@@ -140,6 +140,11 @@ func (c *processes) kill(peers ...*fixture.Peer) {
 		p.Kill()
 		c.stopped[p], c.frozen[p] = true, false
 	}
+}
+
+func (c *processes) Stop(p model.Peer) {
+	c.peers[p.Number].Stop()
+	c.stopped[c.peers[p.Number]] = true
 }
 
 func (c *processes) Isolate(p model.Peer) { c.peers[p.Number].CutOff() }

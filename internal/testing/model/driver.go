@@ -37,6 +37,8 @@ type Machines interface {
 	Faults() []string
 	// Inject begins a temporary fault. The seed selects its victims.
 	Inject(fault string, seed uint64)
+	// Stop shuts a peer down cleanly, as a temporary fault.
+	Stop(Peer)
 	// Isolate cuts a peer off from the others.
 	Isolate(Peer)
 	// Heal ends all temporary faults and isolation, and waits until the peers that are left serve requests.

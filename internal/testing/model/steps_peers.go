@@ -5,11 +5,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 // A run keeps between minPeers and maxPeers running.
 const minPeers, maxPeers = 3, 7
+
+// Grace is the repair.below_max_grace that a driver must set.
+const Grace = 15 * time.Second
 
 // peerKinds are the operator's steps on peers. None of them may cost a copy.
 func peerKinds() []kind {
@@ -30,6 +35,8 @@ func peerKinds() []kind {
 		{name: "maintenance", feature: moves, weight: 1, routes: []string{"POST /maintenance", "DELETE /maintenance"}, draw: clusterWide,
 			possible: isLive, perform: (*run).maintain},
 		{name: "lead", feature: moves, weight: 1, routes: []string{"POST /peers/{peer}/lead"}, draw: clusterWide, possible: isLive, perform: (*run).lead},
+		{name: "reboot", feature: faults, weight: 2, draw: clusterWide, perform: (*run).reboot,
+			possible: func(r *run, s Step) bool { return isLive(r, s) && len(r.live) > 1 }},
 	}
 }
 
@@ -197,4 +204,44 @@ func (r *run) lead(s Step) {
 	p, _ := r.peer(s.Peer)
 	r.disturb()
 	r.try(func(ctx context.Context) error { return r.admin("").TransferLeadership(ctx, p.ID) })
+}
+
+// reboot stops a peer cleanly, and checks near the end of the grace that repair leaves its pins alone (INV-CALM). In
+// half of the cases the peer stays away during the next steps.
+func (r *run) reboot(s Step) {
+	r.heal()
+	time.Sleep(time.Until(r.healed.Add(5 * time.Second))) // until the peers see each other as up
+	p, _ := r.peer(s.Peer)
+	via := r.live[slices.IndexFunc(r.live, func(other Peer) bool { return other != p })]
+	end := time.Now().Add(Grace)
+	r.disturb()
+	r.faulty = true
+	r.machines().Stop(p)
+	if !r.lostPeer && !slices.Contains(r.draining, p) {
+		time.Sleep(3 * time.Second) // the next leader is elected, and not even a crash is repaired yet
+		leader, before := r.lostRepairs(via, end)
+		time.Sleep(time.Until(end) - 2*time.Second)
+		if still, after := r.lostRepairs(via, end); still == leader && after > before {
+			r.fail(Unavailable, claimID{}, "repair has moved %d pins within the grace after the clean shutdown of peer%d", after-before, p.Number)
+		}
+	}
+	if r.rng.IntN(2) == 0 {
+		r.heal()
+	}
+}
+
+// lostRepairs returns the leader and the number of pins that it has moved off lost peers, or zeros if it does not answer in time.
+func (r *run) lostRepairs(via Peer, deadline time.Time) (leader peer.ID, moved uint64) {
+	r.try(func(ctx context.Context) error {
+		ctx, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		status, err := r.restAt(r.driver.Endpoint(via), Step{}).Repair(ctx)
+		for _, source := range status.Sources {
+			if source.Reason == api.RepairLost {
+				leader, moved = status.Leader, source.PinsMoved
+			}
+		}
+		return err
+	})
+	return leader, moved
 }

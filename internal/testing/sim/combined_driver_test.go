@@ -41,7 +41,7 @@ func optionsFor(s model.Setup) Options {
 	}
 	o.ConfigurePeer = func(number int, c *config.Config) {
 		c.Users = map[string]string{model.AdminUser: model.AdminPassword}
-		c.BelowMaxGrace, c.ScrubInterval, c.FetchBytes = 15*time.Second, 0, config.Bytes(s.FetchRate)
+		c.BelowMaxGrace, c.ScrubInterval, c.FetchBytes = model.Grace, 0, config.Bytes(s.FetchRate)
 		c.IPFSReadCache = 0 // it would hide a loss for a minute
 		if zone := s.Zone(number); zone != "" {
 			c.Tags = map[string]string{"zone": zone}
@@ -100,6 +100,8 @@ func (d *modelDriver) Inject(name string, seed uint64) {
 	d.nemesis.rng = rand.New(rand.NewPCG(seed, 8))
 	d.nemesis.inject(faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == name })])
 }
+
+func (d *modelDriver) Stop(p model.Peer) { d.peer(p).Stop() }
 
 func (d *modelDriver) Isolate(p model.Peer) { d.cluster.Isolate(d.peer(p), true) }
 
