@@ -155,6 +155,45 @@ func (g *Lock) Exclude(ctx context.Context, attemptTimeout, limit time.Duration)
 	}
 }
 
+// ExcludeBriefly is Exclude with attempts that block new writers only for brief. Writers that take longer
+// than that and always overlap would starve GC, so after twice long it falls back to attempts of long. Time
+// during which a lease is older than long does not count, because such an attempt would probably fail too.
+func (g *Lock) ExcludeBriefly(ctx context.Context, brief, long, limit time.Duration) (release func(), err error) {
+	deadline := time.Now().Add(limit)
+	for starved := time.Duration(0); starved < 2*long; {
+		begun := time.Now()
+		if err := g.awaitLingering(ctx, begun.Add(brief)); err != nil {
+			return nil, err
+		}
+		try, cancel := context.WithTimeout(ctx, brief)
+		entered, _ := g.tryExclude(try, func(time.Duration) bool { return false })
+		if cancel(); entered {
+			return g.unlock, nil
+		}
+		if err := Sleep(ctx, brief); err != nil {
+			return nil, err
+		}
+		if time.Now().After(deadline) {
+			return nil, g.busyError()
+		}
+		if !g.hasLeaseOlderThan(long) {
+			starved += time.Since(begun)
+		}
+	}
+	return g.Exclude(ctx, long, time.Until(deadline))
+}
+
+func (g *Lock) hasLeaseOlderThan(age time.Duration) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, l := range g.leases {
+		if l.expires.IsZero() && time.Since(l.since) > age {
+			return true
+		}
+	}
+	return false
+}
+
 // awaitLingering waits, without blocking writers, until the linger time of released leases is over,
 // or at most until the given time.
 func (g *Lock) awaitLingering(ctx context.Context, until time.Time) error {

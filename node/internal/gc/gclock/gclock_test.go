@@ -327,3 +327,47 @@ func TestRecentWrites(t *testing.T) {
 		})
 	}
 }
+
+// New writers wait only briefly beside a slow lease. They wait longer only if GC would otherwise starve.
+func TestExcludeBriefly(t *testing.T) {
+	const brief = 250 * time.Millisecond
+	for name, test := range map[string]struct {
+		slow, each, longest time.Duration // of one lease; of those that always overlap; of their wait
+		enters              bool
+	}{
+		"short leases":  {0, 200 * time.Millisecond, brief, true},
+		"a slow lease":  {40 * time.Second, 200 * time.Millisecond, brief, true},
+		"a stuck lease": {time.Hour, 200 * time.Millisecond, brief, false},
+		"long leases":   {0, 3 * time.Second, patience, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g := New()
+			defer time.AfterFunc(test.slow, hold(t, g, "add", 0)).Stop()
+			ctx, cancel := context.WithCancel(t.Context())
+			var writers sync.WaitGroup
+			for range 4 {
+				writers.Go(func() {
+					for begun := time.Now(); ctx.Err() == nil; begun = time.Now() {
+						if release, err := g.Lease(ctx, "write", 0); err == nil {
+							if waited := time.Since(begun); waited > test.longest {
+								t.Errorf("%s: a writer waited %s", name, waited)
+							}
+							_ = Sleep(ctx, test.each)
+							release()
+						}
+					}
+				})
+				time.Sleep(test.each / 4)
+			}
+			release, err := g.ExcludeBriefly(ctx, brief, patience, limit)
+			if (err == nil) != test.enters {
+				t.Errorf("%s: %v", name, err)
+			} else if err == nil {
+				release()
+			}
+			time.Sleep(time.Second)
+			cancel()
+			writers.Wait()
+		})
+	}
+}
