@@ -179,8 +179,8 @@ type Config struct {
 	// Sharded, if set, reports whether a CID is the root of a sharded pin.
 	Sharded func(cid.Cid) bool
 	// Wanted, if set, is called once per GC run. The function it returns lists the pins whose local
-	// blocks GC must keep. The first listing does not block writers; later ones do, and may omit pins
-	// that have not changed since the first.
+	// blocks GC must keep. The first listing does not block writers; later ones may, and then have a short
+	// deadline. They may omit the pins of an earlier listing that ran to its end.
 	Wanted func() contract.Wanted
 	// AfterGC, if set, is called at the end of each GC run, also of one that failed.
 	AfterGC func()

@@ -3,53 +3,55 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/ipfs/go-cid"
-	"github.com/ipfs/go-datastore/query"
 	"github.com/ipfs/kubo/core/corerepo"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/mark"
 )
 
-// rootSource lists one kind of GC roots.
-type rootSource struct {
-	what string
-	list func(context.Context, *openNode, func(mark.Root) bool) error
-}
-
-func (g *gcRun) pinnedSources() []rootSource {
-	return []rootSource{{"list pins", g.kuboPinRoots}, {"list pins", unbackedRoots}}
-}
-
-func (g *gcRun) partialSources() []rootSource {
-	return []rootSource{{"read MFS root", mfsRoots}, {"list the pins allocated to this peer", g.wantedRoots}}
-}
-
-// kuboPinRoots passes to add the Kubo pins that this GC run has not listed yet.
-func (g *gcRun) kuboPinRoots(ctx context.Context, _ *openNode, add func(mark.Root) bool) error {
-	return g.pins.Next(ctx, func(c cid.Cid, recursive bool) bool {
-		if !recursive {
-			c = cid.NewCidV1(cid.Raw, c.Hash())
+// named puts what before the errors of feed.
+func named(what string, feed mark.Feed) mark.Feed {
+	return func(add func(mark.Root) bool) error {
+		if err := feed(add); err != nil {
+			return fmt.Errorf("%s: %w", what, err)
 		}
-		return add(mark.Root{Cid: c, Complete: true})
+		return nil
+	}
+}
+
+// pinRoots returns the pins that list has not listed yet.
+func pinRoots(ctx context.Context, list *blockrepo.PinList) mark.Feed {
+	return named("list pins", func(add func(mark.Root) bool) error {
+		return list.Next(ctx, func(pin blockrepo.ListedPin) bool {
+			root := mark.Root{Cid: pin.Cid}
+			if pin.Unbacked {
+				root = rootOf(pin.Cid, modeOf(pin.Record))
+			} else if !pin.Recursive {
+				root = rootOf(pin.Cid, api.ModeDirect)
+			}
+			root.Complete = true
+			return add(root)
+		})
 	})
 }
 
-// unbackedRoots adds the cluster's pins that have no Kubo pin of their own; see unbackedPrefix.
-func unbackedRoots(ctx context.Context, o *openNode, add func(mark.Root) bool) error {
-	return eachRecord(ctx, o.store, query.Query{Prefix: unbackedPrefix.String()}, func(c cid.Cid, record []byte) bool {
-		root := rootOf(c, modeOf(record))
-		root.Complete = true
-		return add(root)
-	})
+// partialRoots returns the roots of the DAGs that may be incomplete, strictest first.
+func (m *gcMarks) partialRoots(ctx context.Context) []mark.Feed {
+	return []mark.Feed{
+		named("read MFS root", m.open.mfsRoots),
+		named("list the pins allocated to this peer", func(add func(mark.Root) bool) error { return m.wantedRoots(ctx, add) }),
+	}
 }
 
 // mfsRoots adds as GC roots the MFS root and the block that holds the repository ID (see
 // openRepoID).
-func mfsRoots(_ context.Context, o *openNode, add func(mark.Root) bool) error {
+func (o *openNode) mfsRoots(add func(mark.Root) bool) error {
 	defer o.space.AllowCleanup()()
 	files, err := corerepo.BestEffortRoots(o.core)
 	if err != nil {
@@ -66,14 +68,14 @@ func mfsRoots(_ context.Context, o *openNode, add func(mark.Root) bool) error {
 
 // wantedRoots adds as GC roots the running and recent fetches, and the pins listed by
 // Config.Wanted.
-func (g *gcRun) wantedRoots(ctx context.Context, _ *openNode, add func(mark.Root) bool) error {
-	for _, c := range g.node.fetchRoots.list(time.Now()) {
+func (m *gcMarks) wantedRoots(ctx context.Context, add func(mark.Root) bool) error {
+	for _, c := range m.node.fetchRoots.list(time.Now()) {
 		add(mark.Root{Cid: c, Wanted: true})
 	}
-	if g.wanted == nil {
+	if m.wanted == nil {
 		return nil
 	}
-	err := g.wanted(ctx, func(p api.Pin) bool {
+	err := m.wanted(ctx, func(p api.Pin) bool {
 		root := rootOf(p.Cid.Cid, p.Mode)
 		root.Wanted = true
 		return add(root) && ctx.Err() == nil
@@ -83,8 +85,8 @@ func (g *gcRun) wantedRoots(ctx context.Context, _ *openNode, add func(mark.Root
 
 // addedRoots adds as GC roots the DAGs of KeepDAG. They are listed before wantedRoots, since one expires only
 // after its pin has arrived, and not in the first marking, which would keep those that expire during the run.
-func (g *gcRun) addedRoots(_ context.Context, _ *openNode, add func(mark.Root) bool) error {
-	for _, c := range g.node.recentWrites.Roots() {
+func (m *gcMarks) addedRoots(add func(mark.Root) bool) error {
+	for _, c := range m.node.recentWrites.Roots() {
 		add(mark.Root{Cid: c, Wanted: true})
 	}
 	return nil

@@ -30,11 +30,12 @@ const (
 
 // gcScheduler runs GC automatically and remembers failures for the gc alert.
 type gcScheduler struct {
-	node      *Node
-	running   chan struct{}                     // semaphore: one GC run at a time, scheduled or manual
-	batchSize int                               // gcBatchSize, except in tests
-	jitter    func(time.Duration) time.Duration // returns a random duration below its argument
-	unpinned  atomic.Bool                       // there may be new garbage since the last run began
+	node       *Node
+	running    chan struct{}                     // semaphore: one GC run at a time, scheduled or manual
+	batchSize  int                               // gcBatchSize, except in tests
+	marksLimit int                               // see mark.Scratch.Limit
+	jitter     func(time.Duration) time.Duration // returns a random duration below its argument
+	unpinned   atomic.Bool                       // there may be new garbage since the last run began
 
 	mu       sync.Mutex
 	lastErr  error                 // error of the last scheduled run
@@ -124,6 +125,9 @@ func (c *gcScheduler) run(ctx context.Context) {
 	period := c.node.config.GCPeriod
 	var last lastGC
 	ended, pause := time.Now(), min(gcPollInterval, period)
+	if c.node.gcScratch().HasCheckpoint() { // an interrupted run does not wait for the period again
+		ended = ended.Add(-period)
+	}
 	for backoff.Sleep(ctx, pause+c.jitter(pause)) {
 		now, err := c.usage(ctx)
 		switch {
@@ -140,10 +144,12 @@ func (c *gcScheduler) run(ctx context.Context) {
 				continue
 			}
 			begun := time.Now()
-			after, failed := c.collect(ctx, now)
+			after, stale, failed := c.collect(ctx, now)
 			end()
 			ended, err = time.Now(), failed
-			last = last.next(now, after, ended.Sub(begun), period, err)
+			if last = last.next(now, after, ended.Sub(begun), period, err); stale {
+				last.sizeAfter = 0 // the next run need not wait for growth
+			}
 		}
 		if ctx.Err() != nil {
 			return
@@ -156,16 +162,17 @@ func (c *gcScheduler) run(ctx context.Context) {
 	}
 }
 
-func (c *gcScheduler) collect(ctx context.Context, now repoUsage) (repoUsage, error) {
+// collect runs GC. stale means that it resumed a marking, and so kept what was unpinned since that began.
+func (c *gcScheduler) collect(ctx context.Context, now repoUsage) (after repoUsage, stale bool, err error) {
 	c.node.logger.Info("repository usage is above the GC threshold; collecting garbage", "used", now.used, "free", now.free)
 	c.unpinned.Store(false)
-	if err := c.node.GC(ctx, nil); err != nil {
+	if err := c.node.collect(ctx, nil, func() { stale = true }); err != nil {
 		c.unpinned.Store(true) // the garbage is still there
-		return repoUsage{}, err
+		return repoUsage{}, false, err
 	}
-	after, err := c.usage(ctx)
+	after, err = c.usage(ctx)
 	c.node.logger.Info("garbage collection finished", "used", after.used, "free", after.free)
-	return after, err
+	return after, stale, err
 }
 
 // usage measures the repository against StorageMax, or against the disk if that is the lower limit.

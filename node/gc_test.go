@@ -246,14 +246,8 @@ func TestGCListsOnlyNewPinsUnderLock(t *testing.T) {
 		t.Fatalf("all that is wanted was listed %d times, %v", watches, err)
 	}
 	for name, leaf := range leaves {
-		// The Bloom filter keeps a few blocks by chance, so only one of these has to be removed.
-		if _, err := n.ops.open.read(ctx, leaf.Cid()); err != nil && !strings.Contains(name, "garbage") {
+		if _, err := n.ops.open.read(ctx, leaf.Cid()); (err != nil) != strings.Contains(name, "garbage") {
 			t.Errorf("%s: %v", name, err)
-		} else if err != nil {
-			delete(leaves, name)
 		}
-	}
-	if len(leaves) == 5 {
-		t.Error("nothing was collected")
 	}
 }

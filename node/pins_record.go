@@ -26,7 +26,7 @@ const clusterPinName = "holdfast"
 // Kubo pin belongs to the user, who may remove it.
 var (
 	recordPrefix   = ds.NewKey("/holdfast/pins")
-	unbackedPrefix = ds.NewKey("/holdfast/lent")
+	unbackedPrefix = ds.NewKey(blockrepo.UnbackedPrefix)
 )
 
 // The first byte of a pin record is the pin's mode or, if it is depth-limited, its number of

@@ -34,7 +34,7 @@ import (
 // useSeams makes the node run on s, and creates the repository there unless it exists.
 func (n *Node) useSeams(s *nodeseam.Seams) error {
 	n.seams, n.recovery = s, blockrepo.NewRecovery(s.FS, n.config.Dir, n.logger)
-	n.gc.batchSize = cmp.Or(s.Limits.GCBatch, n.gc.batchSize)
+	n.gc.batchSize, n.gc.marksLimit = cmp.Or(s.Limits.GCBatch, n.gc.batchSize), s.Limits.GCMarks
 	n.peers.setSelfID(s.Host.ID())
 	if err := registerDatastores(); err != nil {
 		return err

@@ -41,7 +41,7 @@ func TestTorture(t *testing.T) {
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
 	source := start(t, testConfig(t))
 	joinCluster(a, b, source)
-	a.gc.batchSize = 3
+	a.gc.batchSize, a.gc.marksLimit = 3, 32
 	end := time.Now().Add(length)
 	group, ctx := errgroup.WithContext(ctx)
 	rounds := make([]int, 8)

@@ -32,6 +32,7 @@ func optionsFor(s model.Setup) Options {
 	o := Options{Peers: s.Peers, Seed: s.Seed, Embedded: true, HTTP: true, Disks: s.Disks, Limits: Limits{LargeBlockBytes: s.ChunkBytes / 4,
 		PackBytes: int64(some(3 * s.ChunkBytes)), GCBatch: some(2), ChangeFeed: some(8), LostBlocks: some(3)}}
 	snapshots := rng.IntN(3) == 0
+	o.Limits.GCMarks = some(4)
 	o.TuneConsensus = func(c *consensus.Config) {
 		c.HeartbeatTimeout, c.CommitTimeout = 2*time.Second, 500*time.Millisecond // heartbeats would be most of the cost
 		if snapshots {

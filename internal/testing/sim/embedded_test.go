@@ -19,7 +19,7 @@ import (
 // embedded returns options under which the numbered content and the chunks of addFile go to small packs.
 func embedded(peers, disks int) Options {
 	return Options{Peers: peers, Embedded: true, Disks: disks,
-		Limits: Limits{PackBytes: 8 << 10, LargeBlockBytes: 512, GCBatch: 4, ChangeFeed: 16, LostBlocks: 8}}
+		Limits: Limits{PackBytes: 8 << 10, LargeBlockBytes: 512, GCBatch: 4, GCMarks: 4, ChangeFeed: 16, LostBlocks: 8}}
 }
 
 // addFile adds a file of random chunks through p. It returns the root and the file's blocks.

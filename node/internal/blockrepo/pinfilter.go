@@ -30,9 +30,9 @@ type pinFilter struct {
 	list     *PinList // the PinList that a GC run is using, or nil
 }
 
-// pinPrefix returns the part of a pin index key up to and including the CID. ok is false for other keys.
+// pinPrefix returns the part of a key in rootIndexes up to and including the CID. ok is false for other keys.
 func pinPrefix(key string) (prefix string, ok bool) {
-	for _, index := range pinIndexes {
+	for _, index := range rootIndexes {
 		if rest, found := strings.CutPrefix(key, index+"/"); found && rest != "" {
 			cid, _, _ := strings.Cut(rest, "/")
 			return key[:len(index)+1+len(cid)], true

@@ -9,16 +9,18 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/ipfs/boxo/datastore/dshelp"
 	pinner "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
+	ds "github.com/ipfs/go-datastore"
 )
 
 // next returns the next listing, mapping each CID to whether its pin is recursive.
 func next(t *testing.T, list *PinList) map[cid.Cid]bool {
 	t.Helper()
 	listed := map[cid.Cid]bool{}
-	err := list.Next(t.Context(), func(c cid.Cid, recursive bool) bool {
-		listed[c] = recursive
+	err := list.Next(t.Context(), func(pin ListedPin) bool {
+		listed[pin.Cid] = pin.Recursive || pin.Unbacked && string(pin.Record) == "r"
 		return true
 	})
 	if err != nil {
@@ -59,12 +61,24 @@ func TestPinList(t *testing.T) {
 	pin(pinner.Direct, 6, 6, 6, 6)
 	expect("more are new than are remembered", map[cid.Cid]bool{id(1): true, id(2): true, id(3): false, id(4): true, id(6): false})
 	expect("and then none", nil)
+	if err := s.Put(t.Context(), ds.NewKey(UnbackedPrefix).Child(dshelp.NewKeyFromBinary(id(7).Bytes())), []byte("r")); err != nil {
+		t.Fatal(err)
+	}
+	pin(pinner.Direct, 8)
+	if err := list.Next(t.Context(), func(ListedPin) bool { return false }); err != nil {
+		t.Fatal(err)
+	}
+	expect("after a listing that was stopped", map[cid.Cid]bool{id(7): true, id(8): false})
+	expect("an unbacked pin is listed once too", nil)
 
 	ctx, cancel := context.WithCancel(t.Context())
 	again := s.ListPins()
 	defer again.Close()
-	if err := again.Next(ctx, func(cid.Cid, bool) bool { cancel(); return true }); !errors.Is(err, context.Canceled) {
+	if err := again.Next(ctx, func(ListedPin) bool { cancel(); return true }); !errors.Is(err, context.Canceled) {
 		t.Errorf("a list that was cut short ends with %v", err)
+	}
+	if all := next(t, again); len(all) != 7 || !all[id(7)] {
+		t.Errorf("the listing after it has %v", all)
 	}
 }
 

@@ -33,6 +33,7 @@ type Store struct {
 	rereads   rereads
 	uses      atomic.Uint64 // see Uses
 	hidden    atomic.Pointer[ds.Key]
+	arrivals  atomic.Pointer[Arrivals]
 }
 
 // NewStore adds space limits and block verification to a datastore that Kubo has opened. See
@@ -90,6 +91,7 @@ func (s *Store) Put(ctx context.Context, key ds.Key, value []byte) error {
 			return err
 		}
 		defer written()
+		defer s.noteArrivals(key)
 	} else if _, ok := pinPrefix(key.String()); ok {
 		defer s.pinFilter.beginWrite(key.String())()
 	}
@@ -123,6 +125,7 @@ func (s *Store) Get(ctx context.Context, key ds.Key) ([]byte, error) {
 	value, err := s.getBlock(ctx, key, pack.Verify)
 	if err == nil {
 		s.corrupt.verified.Add(1)
+		s.noteArrivals(key)
 	}
 	return value, err
 }
@@ -356,6 +359,7 @@ func (b *guardedBatch) commit(ctx context.Context, part *blockBatch, repair bool
 			return err
 		}
 		defer written()
+		defer b.store.noteArrivals(part.blocks...)
 	}
 	if err := part.Commit(ctx); err != nil {
 		return WrapDiskFull(err)

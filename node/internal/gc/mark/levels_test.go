@@ -27,11 +27,11 @@ func TestDepthLimits(t *testing.T) {
 		}
 		has, want := storeOf(all...), map[cid.Cid]bool{}
 		has.heads = seed%2 == 0
-		strict := New(has, nil)
+		strict := scratchOf(int(seed%5)*3).New(has, nil, has)
 		loose := strict
 		for round := range 4 {
 			if round == 2 {
-				loose = New(has, strict)
+				loose = strict.dir.New(has, strict, has)
 			}
 			var roots []Root
 			for range 1 + r.IntN(3) {
@@ -56,7 +56,7 @@ func TestDepthLimits(t *testing.T) {
 			}
 		}
 		for _, b := range all {
-			if loose.Has(b.Cid()) != want[b.Cid()] {
+			if keeps(t, loose, b.Cid()) != want[b.Cid()] {
 				t.Errorf("seed %d: block %s is kept: %v", seed, b.Cid(), !want[b.Cid()])
 			}
 		}

@@ -6,14 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"strconv"
 	"sync"
+	"time"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -32,6 +33,9 @@ type Root struct {
 	Levels uint8
 }
 
+// Feed passes roots to add until that returns false.
+type Feed func(add func(Root) bool) error
+
 // Store reads the local blocks whose links the mark phase follows.
 type Store interface {
 	// Read reads and verifies a block.
@@ -41,199 +45,282 @@ type Store interface {
 	IsLeaf(ctx context.Context, c cid.Cid) bool
 }
 
-// Set is the set of marked blocks. Each CID is visited once, or at most once per depth for
-// depth-limited roots, so mark the strictest roots first. Leaves are kept in a Bloom filter at 2 to
-// 4 bytes each, so under 1% of unreachable blocks are kept too. (INV-PINNED)
-type Set struct {
-	store Store
-	base  *Set // earlier marks that this set extends; may be nil
-
-	mu      sync.Mutex
-	cond    *sync.Cond
-	stack   []step
-	marked  bloom.Set    // by multihash
-	seen    dag.Set      // visited roots and blocks that may have links
-	limited dag.LevelSet // visited to a limited depth
-	// missing has the missing roots of incomplete DAGs, and the parents of their other missing blocks. One
-	// parent can have tens of thousands of those.
-	missing map[Root]bool
-	reading map[Root]bool // by the workers
-	busy    int
-	closed  bool // no more roots will be added
-	err     error
+// Arrivals reports the missing blocks of incomplete DAGs once they are stored.
+type Arrivals interface {
+	// Await starts to watch for a block.
+	Await(cid.Cid)
+	// Take returns the awaited blocks, under any codec, that arrived since the last call, and possibly others.
+	Take() []cid.Cid
 }
 
-// step is a CID to visit.
+// Set is the set of marked blocks. Each CID is visited once, or at most once per depth for
+// depth-limited roots, so mark the strictest roots first. (INV-PINNED)
+type Set struct {
+	store    Store
+	arrivals Arrivals // nil if all roots are Complete
+	base     *Set     // whose visits need not be repeated; may be nil
+	dir      *directory
+	saves    bool // checkpoints
+	resumed  bool // from a checkpoint
+
+	mu         sync.Mutex
+	cond       *sync.Cond
+	stack      []step
+	marked     table             // blockKey and rootKey
+	visits     table             // visitKey of roots and blocks that may have links, and missKey
+	roots      uint64            // sum of the rootKeys, if the set saves checkpoints
+	missed     map[missKind]bool // of all missKeys
+	partlyHeld bool              // some keys did not fit on the disk
+	spilledAt  time.Time
+	spilling   bool          // one goroutine uses the fields above without mu
+	reading    map[Root]bool // by the workers
+	hurried    bool          // see RunHurried
+	closed     bool          // no more roots will be added
+	err        error
+}
+
+// step is a CID to visit. It is marked already.
 type step struct {
 	Root
-	parent *Root // nil for a root, which is added to seen even if it is a leaf, because roots are listed repeatedly
+	Linked bool // its parent's visit has asked IsLeaf
 }
 
-// New returns a set that extends base, which may be nil and is not modified. Blocks that base found
-// missing are visited again, because they may have arrived and may link to existing blocks.
-func New(store Store, base *Set) *Set {
-	m := &Set{store: store, base: base, missing: map[Root]bool{}, reading: map[Root]bool{}}
-	m.marked.Begin(0)
-	m.marked.Complete()
-	if base != nil {
-		for r := range base.missing {
-			m.stack = append(m.stack, step{Root: r})
-		}
-	}
+// missKind is a Root without its hash.
+type missKind struct {
+	codec  uint64
+	wanted bool
+	levels uint8
+}
+
+// New returns a temporary set that skips what base, if not nil, has visited. The last Run of base must have
+// succeeded whenever this set runs. arrivals may be nil if all roots are Complete.
+func (s *Scratch) New(store Store, base *Set, arrivals Arrivals) *Set {
+	s.sets++
+	m := newSet(store, base, s.directory(strconv.Itoa(s.sets)))
+	m.arrivals = arrivals
+	return m
+}
+
+func newSet(store Store, base *Set, dir *directory) *Set {
+	m := &Set{store: store, base: base, dir: dir, marked: newTable(shortKey), visits: newTable(longKey),
+		missed: map[missKind]bool{}, reading: map[Root]bool{}, spilledAt: time.Now()}
 	m.cond = sync.NewCond(&m.mu)
 	return m
 }
 
-// Has reports whether a block is marked, regardless of its codec. It must not be called during Run.
-func (m *Set) Has(c cid.Cid) bool {
-	return m.marked.May(dag.Key(c)) || m.base != nil && m.base.Has(c)
+// Close closes the files of the set, and removes those of a temporary one.
+func (m *Set) Close() {
+	closeRuns(m.marked.runs)
+	closeRuns(m.visits.runs)
+	m.marked, m.visits = newTable(shortKey), newTable(longKey)
+	if !m.saves {
+		m.dir.warn(m.dir.FS.RemoveAll(m.dir.path))
+	}
 }
 
-// Incomplete reports whether a block was missing, so that its links are unknown. It must not be called
-// during Run.
-func (m *Set) Incomplete() bool { return len(m.missing) > 0 }
+// Has reports whether this set, not counting its base, has marked a block under any codec. Calls in the order
+// of the datastore's keys are the fastest. It must not be called concurrently or during Run.
+func (m *Set) Has(c cid.Cid) (bool, error) {
+	k := blockKey(c)
+	if m.partlyHeld && m.dir.overflow.has(k) {
+		return true, nil
+	}
+	return m.marked.has(k)
+}
 
-// Run marks from the roots that feed adds, until all are marked or an error occurs, after which add
-// returns false. Unless it failed, Run may be called again with the same or new roots.
-func (m *Set) Run(ctx context.Context, feed func(add func(Root) bool) error) error {
-	m.closed = false
-	stop := context.AfterFunc(ctx, func() { m.fail(ctx.Err()) })
-	defer stop()
+// Incomplete reports whether a block was ever missing, so that its links were unknown. It must not be called
+// during Run.
+func (m *Set) Incomplete() bool { return len(m.missed) > 0 }
+
+// Run marks from the roots that feed adds, and from missing blocks that have arrived, which may link to existing
+// ones. After an error add returns false. The next Run then continues with the roots for which it returned true.
+func (m *Set) Run(ctx context.Context, feed Feed) error {
+	m.hurried = false
+	err := m.run(ctx, feed)
+	if err == nil && m.saves && len(m.marked.runs) > 0 { // so that a restart during the sweep repeats no visit
+		return m.spill(ctx)
+	}
+	return err
+}
+
+// RunHurried is Run for a caller that blocks writers. It writes no file, so ctx must have a short deadline.
+func (m *Set) RunHurried(ctx context.Context, feed Feed) error {
+	m.hurried = true
+	return m.run(ctx, feed)
+}
+
+func (m *Set) run(ctx context.Context, feed Feed) error {
+	m.closed, m.err = false, nil
+	m.queueArrivals()
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() { m.work(ctx) })
 	}
-	err := feed(m.add)
+	err := feed(func(r Root) bool { return m.add(ctx, r) })
 	m.mu.Lock()
 	m.closed = true
-	if m.err == nil {
-		m.err = err
-	}
+	m.fail(err)
 	m.cond.Broadcast()
 	m.mu.Unlock()
 	workers.Wait()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.err == nil {
-		// ctx may have ended unnoticed, leaving blocks unmarked.
-		m.err = ctx.Err()
+	return cmp.Or(m.err, ctx.Err()) // the end of ctx may have cut feed short unnoticed
+}
+
+func (m *Set) queueArrivals() {
+	if m.arrivals == nil {
+		return
 	}
-	return m.err
+	for _, c := range m.arrivals.Take() {
+		for kind := range m.missed {
+			r := Root{Cid: cid.NewCidV1(kind.codec, c.Hash()), Wanted: kind.wanted, Levels: kind.levels}
+			if missed, err := m.visits.has(missKey(r)); missed || err != nil { // a needless visit only keeps garbage
+				m.stack = append(m.stack, step{Root: r})
+			}
+		}
+	}
+}
+
+// fail ends the Run unless err is nil. The caller holds mu.
+func (m *Set) fail(err error) {
+	if m.err == nil && err != nil {
+		m.err = err
+		m.cond.Broadcast()
+	}
+}
+
+// await waits until ready returns true, and spills first if that is due. It returns false if the Run has failed.
+// The caller holds mu.
+func (m *Set) await(ctx context.Context, ready func() bool) bool {
+	for m.fail(ctx.Err()); m.err == nil; m.fail(ctx.Err()) {
+		switch {
+		case m.spilling:
+		case !m.spillDue():
+			if ready() {
+				return true
+			}
+		case len(m.reading) == 0:
+			m.spilling = true
+			m.mu.Unlock()
+			err := m.spill(ctx)
+			m.mu.Lock()
+			m.spilling = false
+			m.fail(err)
+			m.cond.Broadcast()
+			continue
+		}
+		m.cond.Wait()
+	}
+	return false
 }
 
 // add queues a root, waiting while the stack is full.
-func (m *Set) add(r Root) bool {
+func (m *Set) add(ctx context.Context, r Root) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for len(m.stack) >= maxQueued && m.err == nil {
-		m.cond.Wait()
+	if !m.await(ctx, func() bool { return len(m.stack) < maxQueued }) {
+		return false
 	}
-	m.push(step{Root: r})
-	m.cond.Signal()
+	if m.saves {
+		m.fail(m.recordRoot(r))
+	}
+	if !r.mayLink() {
+		m.marked.add(blockKey(r.Cid))
+	} else if !m.visited(r) {
+		m.marked.add(blockKey(r.Cid))
+		m.stack = append(m.stack, step{Root: r})
+		m.cond.Signal()
+	}
 	return m.err == nil
 }
 
-// push marks a CID and schedules its visit, unless it was visited already. The caller holds mu.
-func (m *Set) push(s step) {
-	if m.visited(s.Root) {
-		return
-	}
-	m.marked.Add(dag.Key(s.Cid))
-	if s.Cid.Type() != cid.Raw && s.Levels != 1 {
-		m.stack = append(m.stack, s)
-	}
-}
+func (r Root) mayLink() bool { return r.Cid.Type() != cid.Raw && r.Levels != 1 }
 
-// visited reports whether r.Cid was visited to at least r's depth.
+// visited reports whether r.Cid was visited to r's depth or without a limit. The caller holds mu.
 func (m *Set) visited(r Root) bool {
-	return m.seen.Has(r.Cid) || r.Levels != dag.AllLevels && m.limited.Requested(r.Cid) >= r.Levels || m.base != nil && m.base.visited(r)
+	k := visitKey(r)
+	for in := m; in != nil; in = in.base {
+		found, err := in.visits.has(k)
+		if m.fail(err); found {
+			return true
+		}
+	}
+	return r.Levels != dag.AllLevels && m.visited(Root{Cid: r.Cid})
 }
 
-func (m *Set) fail(err error) {
+// work visits queued CIDs. A visit takes effect at once and entirely, or else its CID is queued again.
+func (m *Set) work(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.err == nil {
-		m.err = err
-	}
-	m.cond.Broadcast()
-}
-
-func (m *Set) work(ctx context.Context) {
-	for {
-		s, ok := m.next()
-		if !ok {
-			return
+	for m.await(ctx, func() bool { return len(m.stack) > 0 || m.closed && len(m.reading) == 0 }) && len(m.stack) > 0 {
+		s := m.stack[len(m.stack)-1]
+		if m.stack = m.stack[:len(m.stack)-1]; m.reading[s.Root] || m.visited(s.Root) {
+			m.cond.Broadcast()
+			continue
 		}
-		links, err := m.follow(ctx, s)
-		if err != nil {
+		m.reading[s.Root] = true
+		m.mu.Unlock()
+		marks, below, err := m.visit(ctx, s)
+		m.mu.Lock()
+		switch {
+		case err == nil:
+			m.visits.add(visitKey(s.Root))
+			for _, k := range marks {
+				m.marked.add(k)
+			}
+			m.stack = append(m.stack, below...)
+		case !s.Complete && isMissing(err):
+			m.visits.add(missKey(s.Root))
+			m.missed[missKind{s.Cid.Type(), s.Wanted, s.Levels}] = true
+		default:
+			m.stack = append(m.stack, s)
 			m.fail(err)
 		}
-		parent := s.Root
-		queued := make(map[cid.Cid]bool, len(links)) // a block may repeat one link thousands of times
-		m.mu.Lock()
-		for _, c := range links {
-			if !queued[c] {
-				queued[c] = true
-				next := step{parent, &parent}
-				if next.Cid = c; next.Levels != dag.AllLevels {
-					next.Levels--
-				}
-				m.push(next)
-			}
-		}
-		m.busy--
+		delete(m.reading, s.Root)
 		m.cond.Broadcast()
-		m.mu.Unlock()
 	}
 }
 
-func (m *Set) next() (step, bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for m.err == nil && len(m.stack) == 0 && (m.busy > 0 || !m.closed) {
-		m.cond.Wait()
+// visit returns the marks for a block's links, and those links that need a visit. Leaves need none: asking
+// IsLeaf again is cheaper than remembering them.
+func (m *Set) visit(ctx context.Context, s step) (marks []key, below []step, err error) {
+	if !s.Linked && m.isLeaf(ctx, s.Cid) {
+		return nil, nil, nil
 	}
-	if m.err != nil || len(m.stack) == 0 {
-		return step{}, false
+	links, err := linksOf(ctx, m.store, s.Root)
+	if !s.Complete && isMissing(err) {
+		m.arrivals.Await(s.Cid)
+		links, err = linksOf(ctx, m.store, s.Root) // it may have arrived just before
 	}
-	s := m.stack[len(m.stack)-1]
-	m.stack = m.stack[:len(m.stack)-1]
-	m.busy++
-	return s, true
+	if err != nil {
+		return nil, nil, err
+	}
+	next := step{Root: s.Root, Linked: true}
+	if next.Levels != dag.AllLevels {
+		next.Levels--
+	}
+	distinct := make(map[cid.Cid]bool, len(links)) // a block may repeat one link thousands of times
+	for _, next.Cid = range links {
+		if err := ctx.Err(); err != nil {
+			return nil, nil, err
+		}
+		if distinct[next.Cid] {
+			continue
+		}
+		distinct[next.Cid], marks = true, append(marks, blockKey(next.Cid))
+		if next.mayLink() && !m.isLeaf(ctx, next.Cid) {
+			below = append(below, next)
+		}
+	}
+	return marks, below, nil
 }
 
-// follow returns a block's links on its first visit.
-func (m *Set) follow(ctx context.Context, s step) (links []cid.Cid, err error) {
-	leaf := s.Cid.Type() == cid.DagProtobuf && m.store.IsLeaf(ctx, s.Cid)
-	if leaf && s.parent != nil {
-		return nil, nil // checking again is cheaper than remembering it
-	}
-	m.mu.Lock()
-	known := m.seen.Has(s.Cid) || s.Levels != dag.AllLevels && m.limited.Requested(s.Cid) >= s.Levels || m.reading[s.Root]
-	if !known {
-		m.reading[s.Root] = true
-	}
-	m.mu.Unlock()
-	if known {
-		return nil, nil
-	}
-	if !leaf {
-		links, err = linksOf(ctx, m.store, s.Root)
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delete(m.reading, s.Root)
-	var missing *MissingBlockError
-	switch {
-	case errors.As(err, &missing) && !s.Complete:
-		m.missing[*cmp.Or(s.parent, &s.Root)] = true
-		return nil, nil
-	case s.Levels == dag.AllLevels:
-		m.seen.Visit(s.Cid)
-	default:
-		m.limited.Request(s.Cid, s.Levels)
-	}
-	return links, err
+func (m *Set) isLeaf(ctx context.Context, c cid.Cid) bool {
+	return c.Type() == cid.DagProtobuf && m.store.IsLeaf(ctx, c)
+}
+
+func isMissing(err error) bool {
+	_, missing := errors.AsType[*MissingBlockError](err)
+	return missing
 }
 
 // linksOf returns the links of a block. A corrupt or missing block is an error, because its links

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"math"
 	"math/rand/v2"
-	"runtime"
+	"sync"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
@@ -49,6 +52,8 @@ type store struct {
 	fails map[cid.Cid]error
 	heads bool // IsLeaf is supported
 	reads chan cid.Cid
+
+	awaited sync.Map
 }
 
 func storeOf(all ...blocks.Block) *store {
@@ -73,6 +78,32 @@ func (s *store) Read(_ context.Context, c cid.Cid) (blocks.Block, error) {
 func (s *store) IsLeaf(_ context.Context, c cid.Cid) bool {
 	b, ok := s.has[c]
 	return s.heads && ok && dag.IsLeaf(b)
+}
+
+func (s *store) Await(c cid.Cid) { s.awaited.Store(c, true) }
+
+func (s *store) Take() (arrived []cid.Cid) {
+	for c := range s.has {
+		if _, ok := s.awaited.LoadAndDelete(c); ok {
+			arrived = append(arrived, cid.NewCidV1(cid.Raw, c.Hash()))
+		}
+	}
+	return arrived
+}
+
+func scratchOf(limit int) *Scratch { return scratchOn(vfs.NewMem(), limit) }
+
+func scratchOn(fs vfs.FS, limit int) *Scratch {
+	return &Scratch{FS: fs, Dir: "/marks", Limit: limit, Free: func() uint64 { return math.MaxUint64 }, Logger: slog.New(slog.DiscardHandler)}
+}
+
+// keeps reports whether m or its base has marked c.
+func keeps(t testing.TB, m *Set, c cid.Cid) bool {
+	has, err := m.Has(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return has || m.base != nil && keeps(t, m.base, c)
 }
 
 func from(roots ...Root) func(func(Root) bool) error {
@@ -110,23 +141,23 @@ func TestStopsAtErrors(t *testing.T) {
 	} {
 		has := storeOf(leaf, top, undecodable)
 		has.fails[top.Cid()] = test.read
-		m := New(has, nil)
+		m := scratchOf(0).New(has, nil, has)
 		err := m.Run(t.Context(), from(test.begin))
 		if test.fails != (err != nil) {
 			t.Errorf("%s: %v", test.name, err)
 		}
 		for _, c := range test.keeps {
-			if !m.Has(c) {
+			if !keeps(t, m, c) {
 				t.Errorf("%s: %s is not kept", test.name, c)
 			}
 		}
 	}
-	if err := New(storeOf(), nil).Run(t.Context(), func(func(Root) bool) error { return boom }); !errors.Is(err, boom) {
+	if err := scratchOf(0).New(storeOf(), nil, nil).Run(t.Context(), func(func(Root) bool) error { return boom }); !errors.Is(err, boom) {
 		t.Errorf("pins that cannot be listed: %v", err)
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := New(storeOf(), nil).Run(ended, from()); !errors.Is(err, context.Canceled) {
+	if err := scratchOf(0).New(storeOf(), nil, nil).Run(ended, from()); !errors.Is(err, context.Canceled) {
 		t.Errorf("an ended context: %v", err)
 	}
 }
@@ -156,11 +187,11 @@ func TestMoreRoots(t *testing.T) {
 		}
 		has := storeOf(all...)
 		has.heads = seed%2 == 0
-		strict, want := New(has, nil), map[cid.Cid]bool{}
+		strict, want := scratchOf(int(seed%5)*3).New(has, nil, has), map[cid.Cid]bool{}
 		loose := strict
 		for round := range 4 {
 			if round == 3 {
-				loose = New(has, strict)
+				loose = strict.dir.New(has, strict, has)
 			}
 			var roots []Root
 			for range 1 + r.IntN(5) {
@@ -175,7 +206,7 @@ func TestMoreRoots(t *testing.T) {
 			}
 		}
 		for _, b := range all {
-			if loose.Has(b.Cid()) != want[b.Cid()] {
+			if keeps(t, loose, b.Cid()) != want[b.Cid()] {
 				t.Errorf("seed %d: block %s is kept: %v", seed, b.Cid(), !want[b.Cid()])
 			}
 		}
@@ -189,19 +220,18 @@ func TestMoreRoots(t *testing.T) {
 	}
 }
 
-// A set that extends another follows the blocks that have arrived since that one missed them.
+// A run follows the blocks that have arrived since an earlier one missed them.
 func TestMissingBlockArrives(t *testing.T) {
 	leaf := blockOf(t, "leaf")
 	inner := blockOf(t, "", leaf.Cid())
 	top := blockOf(t, "", inner.Cid())
 	has := storeOf(leaf, top)
-	first := New(has, nil)
-	if err := first.Run(t.Context(), from(Root{Cid: top.Cid()})); err != nil || first.Has(leaf.Cid()) || !first.Has(inner.Cid()) {
+	first := scratchOf(0).New(has, nil, has)
+	if err := first.Run(t.Context(), from(Root{Cid: top.Cid()})); err != nil || keeps(t, first, leaf.Cid()) || !keeps(t, first, inner.Cid()) {
 		t.Errorf("below a hole something is kept, or the hole is not: %v", err)
 	}
 	has.has[inner.Cid()] = inner
-	next := New(has, first)
-	if err := next.Run(t.Context(), from()); err != nil || !next.Has(leaf.Cid()) {
+	if err := first.Run(t.Context(), from()); err != nil || !keeps(t, first, leaf.Cid()) {
 		t.Errorf("what came is not looked at: %v", err)
 	}
 }
@@ -215,42 +245,10 @@ func TestManyPaths(t *testing.T) {
 		all = append(all, blockOf(t, fmt.Sprint(i), last, leaf.Cid(), last))
 	}
 	has := storeOf(all...)
-	m := New(has, nil)
+	m := scratchOf(0).New(has, nil, has)
 	if err := m.Run(t.Context(), from(Root{Cid: all[40].Cid(), Complete: true})); err != nil || len(has.reads) != len(all) {
 		t.Errorf("%d blocks were read %d times, %v", len(all), len(has.reads), err)
 	}
-}
-
-// BenchmarkMemory measures the memory per marked block, for leaves and inner blocks. Run with
-// -benchtime=1x.
-func BenchmarkMemory(b *testing.B) {
-	for _, links := range []bool{false, true} {
-		for _, count := range []int{850_000, 1_000_000} {
-			b.Run(fmt.Sprintf("links-%v-%d", links, count), func(b *testing.B) {
-				for b.Loop() {
-					before := heap()
-					m := New(nil, nil)
-					for i := range count {
-						c := coded(b, cid.DagProtobuf, fmt.Append(nil, i)).Cid()
-						m.push(step{Root: Root{Cid: c}})
-						if links {
-							m.seen.Visit(c)
-						}
-						m.stack = m.stack[:0]
-					}
-					b.ReportMetric(float64(heap()-before)/float64(count), "bytes/block")
-					runtime.KeepAlive(m)
-				}
-			})
-		}
-	}
-}
-
-func heap() uint64 {
-	runtime.GC()
-	var s runtime.MemStats
-	runtime.ReadMemStats(&s)
-	return s.HeapAlloc
 }
 
 // A pin of a few blocks can have millions of links that never arrive.
@@ -267,13 +265,16 @@ func TestMissingLinksAreNotRemembered(t *testing.T) {
 		add(Root{Cid: root.Cid(), Wanted: true})
 		return nil
 	}
-	first := New(s, nil)
-	if err := first.Run(t.Context(), feed); err != nil || len(first.missing)+first.seen.Len() > 2 {
-		t.Errorf("%d missing and %d seen blocks are remembered: %v", len(first.missing), first.seen.Len(), err)
+	first := scratchOf(100).New(s, nil, s)
+	if err := first.Run(t.Context(), feed); err != nil || len(first.visits.recent) > 100 {
+		t.Errorf("%d blocks are in memory: %v", len(first.visits.recent), err)
 	}
 	s.has[late.Cid()] = late
-	second := New(s, first)
-	if err := second.Run(t.Context(), feed); err != nil || !second.Has(old.Cid()) {
+	before := len(s.reads)
+	if err := first.Run(t.Context(), feed); err != nil || !keeps(t, first, old.Cid()) {
 		t.Errorf("the link of a block that arrived later is not marked: %v", err)
+	}
+	if reads := len(s.reads) - before; reads != 2 {
+		t.Errorf("%d reads for one arrival and its link", reads)
 	}
 }
