@@ -1,10 +1,12 @@
 package gc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -112,19 +114,21 @@ func CheckCaughtUp(ctx context.Context, cluster Cluster, tracker Tracker, now ti
 type Roots struct {
 	deps Deps
 
-	listed bool      // the first, complete listing has started
-	since  uint64    // pinset index before that listing
-	left   []cid.Cid // pins that this peer had given up then; 'cluster-ctl recover' can revive them without a pinset change
-	unpins uint64    // the index up to which the first call listed unpinned roots
+	listed bool   // the first listing has ended
+	began  uint64 // pinset index before the first listing
+	since  uint64 // pinset index before the last listing that ran to its end
+	unpins uint64 // the index up to which that one listed unpinned roots
+	// left has the pins that this peer has given up; 'cluster-ctl recover' can revive them without a pinset change.
+	left map[cid.Cid]bool
 }
 
 // NewRoots returns a Roots, which lists the DAGs that one GC run must keep.
-func NewRoots(deps Deps) *Roots { return &Roots{deps: deps} }
+func NewRoots(deps Deps) *Roots { return &Roots{deps: deps, left: map[cid.Cid]bool{}} }
 
 // Each calls keep, until it returns false, with this peer's pins, other peers' pins that may need
 // local blocks, and unpinned DAGs that an incomplete pin may link to. The first call scans the
-// entire pinset and may be slow. Later calls block writers, so they contact only the leader and
-// list only what changed since, as long as the change feed reaches back that far.
+// entire pinset and may be slow. Later calls may block writers, so they contact only the leader and list only
+// what changed since the last call that ran to its end, as long as the change feed reaches back that far.
 func (r *Roots) Each(ctx context.Context, keep func(api.Pin) bool) error {
 	if err := checkCurrent(ctx, r.deps.Cluster); err != nil {
 		return err
@@ -133,51 +137,87 @@ func (r *Roots) Each(ctx context.Context, keep func(api.Pin) bool) error {
 		if err := r.deps.Unpins.Prepare(ctx); err != nil {
 			return err
 		}
+		r.began = r.deps.Pinset.Applied()
 	}
-	abandoned, err := givenUp(r.deps.Tracker)
+	applied, more := r.deps.Pinset.Applied(), true
+	keepWhile := func(pin api.Pin) bool {
+		more = more && keep(pin)
+		return more
+	}
+	if err := r.pinned(ctx, keepWhile); err != nil || !more {
+		return err
+	}
+	roots, through, err := r.deps.Unpins.Unpinned(r.unpins) // list these last, to include pins that were unpinned during the listing
 	if err != nil {
 		return err
 	}
+	if err := r.unpinned(ctx, roots, keepWhile); err != nil || !more {
+		return err
+	}
+	r.listed, r.since, r.unpins = true, applied, through
+	return nil
+}
+
+// pinned calls keep for the DAGs that pins need from this peer.
+func (r *Roots) pinned(ctx context.Context, keep func(api.Pin) bool) error {
 	first := !r.listed
+	pins, all := r.pins()
+	failed := func(cid.Cid) bool { return true }
+	if all { // one listing of statuses is then cheaper than a lookup for each pin
+		abandoned, err := givenUp(ctx, r.deps.Tracker)
+		if err != nil {
+			return err
+		}
+		failed = func(c cid.Cid) bool { return abandoned[c] }
+	}
 	others := &sources{deps: r.deps, keep: keep, thorough: first}
-	for pin, err := range r.pins() {
+	for pin, err := range pins {
 		more := true
-		switch {
+		switch err = cmp.Or(err, ctx.Err()); {
 		case err != nil:
 		case layout.Of(pin).ShardsHaveAll(): // other blocks stay only while its shards lack some (INV-FORM)
-			if more = !pin.AllocatedTo(r.deps.Self) || keep(pin.Stored()); more && (first || pin.Revision > r.since) {
+			if more = !pin.AllocatedTo(r.deps.Self) || keep(pin.Stored()); more && (first || pin.Revision > r.began) {
 				more, err = others.add(ctx, pin)
 			}
 		case !pin.AllocatedTo(r.deps.Self):
-			if first || pin.Revision > r.since {
+			if first || pin.Revision > r.began {
 				more, err = others.add(ctx, pin)
 			}
-		case !abandoned[pin.Cid.Cid]:
+		case failed(pin.Cid.Cid):
+			more, err = r.ownUnlessGivenUp(ctx, pin, others)
+		default:
 			more, err = r.own(pin, keep)
-		case first:
-			r.left = append(r.left, pin.Cid.Cid)
-			more, err = others.add(ctx, pin)
 		}
 		if err != nil || !more {
 			return err
 		}
 	}
-	if err := others.flush(ctx); err != nil {
-		return err
+	return others.flush(ctx)
+}
+
+// ownUnlessGivenUp is own for a pin that this peer may have given up. The first listing treats such a pin like
+// those of other peers.
+func (r *Roots) ownUnlessGivenUp(ctx context.Context, pin api.Pin, others *sources) (more bool, err error) {
+	// The content may have just been added, which only Status takes into account.
+	status, _, err := r.deps.Tracker.Status(pin.Cid.Cid)
+	if err != nil {
+		return false, err
 	}
-	return r.unpinned(ctx, first, keep) // list these last, to include pins that were unpinned during the listing
+	if !copies.GaveUp(status) {
+		if more, err = r.own(pin, others.keep); more && err == nil {
+			delete(r.left, pin.Cid.Cid)
+		}
+		return more, err
+	}
+	if r.left[pin.Cid.Cid] = true; r.listed {
+		return true, nil
+	}
+	return others.add(ctx, pin)
 }
 
 // unpinned calls keep for the unpinned DAGs that an incomplete pin may link to, if their roots are
 // stored here (INV-LINKED).
-func (r *Roots) unpinned(ctx context.Context, first bool, keep func(api.Pin) bool) error {
-	roots, through, err := r.deps.Unpins.Unpinned(r.unpins)
-	if err != nil {
-		return err
-	}
-	if first {
-		r.unpins = through
-	}
+func (r *Roots) unpinned(ctx context.Context, roots []cid.Cid, keep func(api.Pin) bool) error {
 	for batch := range slices.Chunk(roots, batchSize) {
 		has, err := r.deps.Node.Has(ctx, batch)
 		if err != nil {
@@ -210,18 +250,17 @@ func (r *Roots) own(pin api.Pin, keep func(api.Pin) bool) (more bool, err error)
 	return keep(updateBase(pin)), nil
 }
 
-// pins returns the pins that this call must examine.
-func (r *Roots) pins() iter.Seq2[api.Pin, error] {
+// pins returns the pins that this call must examine, and whether they are the entire pinset.
+func (r *Roots) pins() (_ iter.Seq2[api.Pin, error], all bool) {
 	pinset := r.deps.Pinset
 	if !r.listed {
-		r.listed, r.since = true, pinset.Applied()
-		return pinset.Pins(api.PinFilter{})
+		return pinset.Pins(api.PinFilter{}), true
 	}
 	changes, known := pinset.Changes(r.since)
 	if !known {
-		return pinset.Pins(api.PinFilter{})
+		return pinset.Pins(api.PinFilter{}), true
 	}
-	cids := slices.Clone(r.left)
+	cids := slices.Collect(maps.Keys(r.left))
 	for _, change := range changes {
 		cids = append(cids, change.Cid.Cid)
 	}
@@ -232,25 +271,17 @@ func (r *Roots) pins() iter.Seq2[api.Pin, error] {
 				return
 			}
 		}
-	}
+	}, false
 }
 
-// givenUp returns the pins that this peer has given up. They are treated like other peers' pins.
-func givenUp(tracker Tracker) (map[cid.Cid]bool, error) {
+// givenUp returns the pins that this peer lists as given up.
+func givenUp(ctx context.Context, tracker Tracker) (map[cid.Cid]bool, error) {
 	abandoned := map[cid.Cid]bool{}
 	for info, err := range tracker.StatusAll(api.StatusQuery{Filter: api.StatusPinError}) {
-		if err != nil {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
-		if !copies.GaveUp(info.PinInfoShort) {
-			continue
-		}
-		// The content may have just been added, which only Status takes into account.
-		now, _, err := tracker.Status(info.Cid.Cid)
-		if err != nil {
-			return nil, err
-		}
-		if copies.GaveUp(now) {
+		if copies.GaveUp(info.PinInfoShort) {
 			abandoned[info.Cid.Cid] = true
 		}
 	}

@@ -221,11 +221,38 @@ func TestLaterCalls(t *testing.T) {
 	w.pin("everywhere")
 	w.pin("gone", self())
 	w.apply(state.UnpinCommand{Cid: cidOf("gone").Cid, Expect: w.pinset.Applied()}.Encode())
-	w.expect(list, "given up", "here", "everywhere")
+	if err := list.Each(t.Context(), func(api.Pin) bool { return false }); err != nil {
+		t.Fatal(err)
+	}
+	w.expect(list, "here", "everywhere") // the call before did not run to its end
+	w.expect(list)
+	w.pin("given up later", self())
+	w.here.now[cidOf("given up later").Cid] = api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge}
+	w.expect(list)
+	w.here.now[cidOf("given up later").Cid] = api.PinInfoShort{Status: api.StatusPinQueued}
+	w.expect(list, "given up later")
 	if err := w.pinset.Restore("checkpoint"); err != nil {
 		t.Fatal(err)
 	}
 	w.expect(list, "before")
+}
+
+// However long a GC runs, it examines each change once.
+func TestChangesAreListedOnce(t *testing.T) {
+	const calls, each = 50, 10
+	w, listed := newWorld(t), 0
+	list := w.list()
+	for call := range calls {
+		for i := range each {
+			w.pin(fmt.Sprint(call, i), self())
+		}
+		if err := list.Each(t.Context(), func(api.Pin) bool { listed++; return true }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if listed != calls*each {
+		t.Errorf("%d pins were listed %d times", calls*each, listed)
+	}
 }
 
 // Local blocks of other peers' pins stay until enough holders have them (INV-SOURCE).
