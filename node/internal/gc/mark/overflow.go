@@ -15,7 +15,7 @@ const (
 )
 
 // overflow holds the marks that do not fit on the disk, in Bloom filters of bounded size. Their false
-// positives keep garbage, which differs in each run: 2% of it at 50 million blocks, and 28% at 400 million.
+// positives keep garbage, which differs in each run: 1% of it at 10 million blocks, and 28% at 400 million.
 type overflow struct {
 	count int
 	first bloom.Set
