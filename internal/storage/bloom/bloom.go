@@ -14,7 +14,7 @@ import (
 // concurrently.
 type Set struct {
 	seed      maphash.Seed
-	layers    []*blobloom.Filter // each has twice the capacity of all earlier ones together
+	layers    []*blobloom.Filter // each has twice the capacity of all earlier ones together; a large one, half
 	remaining uint64             // unused capacity of the last layer
 	added     uint64
 	complete  bool // every key of the store has been added
@@ -22,6 +22,7 @@ type Set struct {
 
 const (
 	minCapacity       = 1 << 16 // minimum capacity of the first layer, in keys
+	largeCapacity     = 4 << 20 // from which unused capacity costs more than further layers
 	falsePositiveRate = 0.002   // of a full layer
 )
 
@@ -48,7 +49,7 @@ func (s *Set) Add(key string) {
 		return
 	}
 	if s.remaining == 0 {
-		s.grow(2 * s.added)
+		s.grow(min(2*s.added, max(s.added/2, largeCapacity)))
 	}
 	s.layers[len(s.layers)-1].Add(maphash.String(s.seed, key))
 	s.remaining--
