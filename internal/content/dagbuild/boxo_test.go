@@ -85,9 +85,9 @@ func TestRandomDirectoriesAroundTheThreshold(t *testing.T) {
 	}
 }
 
-// 1024 links of 256 bytes reach the default threshold exactly. The largest directory takes two rounds.
+// 1024 links of 256 bytes reach the default threshold exactly.
 func TestDefaultSharding(t *testing.T) {
-	for _, count := range []int{0, 1024, 1025, entriesPerRound + 1} {
+	for _, count := range []int{0, 1024, 1025, 16_385} {
 		names := make([]string, count)
 		for i := range names {
 			names[i] = fmt.Sprintf("%0*d", 256-child.Cid().ByteLen(), i)

@@ -3,43 +3,46 @@ package dagbuild
 import (
 	"maps"
 	"strconv"
-	"strings"
 	"testing"
+	"time"
 
+	"github.com/ipfs/boxo/ipld/unixfs/hamt"
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-func TestRoundsDoNotChangeTheShards(t *testing.T) {
-	for _, fanout := range []int{8, 256, 1024} {
+func TestShardsAreThoseOfBoxo(t *testing.T) {
+	for _, fanout := range []int{8, 16, 256, 1024} {
 		params := api.NewAddParams()
 		params.Unixfs.HAMTFanout, params.CidVersion = fanout, 1
 		format, err := NewFormat(params)
 		if err != nil {
 			t.Fatal(err)
 		}
-		build := func(perRound int) (Link, map[cid.Cid]bool) {
-			blocks := map[cid.Cid]bool{}
-			b := Builder{&format, func(c cid.Cid, _ []byte) error { blocks[c] = true; return nil }}
-			file, err := b.File(strings.NewReader("x"), Stat{})
+		for _, count := range []int{0, 1, 2, 3000} {
+			got, want := map[cid.Cid]bool{}, map[cid.Cid]bool{}
+			shard, err := hamt.NewShard(writeOnly{func(c cid.Cid, _ []byte) error { want[c] = true; return nil }}, fanout)
 			if err != nil {
 				t.Fatal(err)
 			}
+			stat := Stat{Mode: 0o750, Mtime: time.Unix(1e9, 5)}
+			shard.SetCidBuilder(format.builder)
+			shard.SetStat(stat.Mode, stat.Mtime)
 			var entries []Entry
-			for i := range 700 {
-				entries = append(entries, Entry{strconv.Itoa(i), file})
+			for i := range count {
+				entries = append(entries, Entry{strconv.Itoa(i), Link{cid.MustParse("bafkqaaa"), uint64(i)}})
+				if err := shard.SetLink(t.Context(), entries[i].Name, entries[i].ipld()); err != nil {
+					t.Fatal(err)
+				}
 			}
-			root, err := b.putShards(entries, Stat{Mode: 0o750}, perRound)
+			node, err := shard.Node()
 			if err != nil {
 				t.Fatal(err)
 			}
-			return root, blocks
-		}
-		want, wantBlocks := build(1000)
-		for _, perRound := range []int{5, 300} {
-			if got, blocks := build(perRound); got != want || !maps.Equal(blocks, wantBlocks) {
-				t.Errorf("fanout %d, %d a round: %v with %d blocks, want %v with %d", fanout, perRound, got, len(blocks), want, len(wantBlocks))
+			root, err := Builder{&format, func(c cid.Cid, _ []byte) error { got[c] = true; return nil }}.putShards(entries, stat)
+			if wantRoot, _ := linkTo(node); err != nil || root != wantRoot || !maps.Equal(got, want) {
+				t.Errorf("fanout %d, %d entries: %v with %d blocks, want %v with %d: %v", fanout, count, root, len(got), wantRoot, len(want), err)
 			}
 		}
 	}
