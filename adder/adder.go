@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 )
 
 // Destination receives the blocks of one add on one peer. It is not safe for concurrent use.
@@ -226,7 +227,7 @@ func (a *Adder) reserve(ctx context.Context, params api.AddParams) (*reservation
 		return nil, err
 	}
 	request.ChargeBody(bodyFactor, bodyAllowance)
-	memory, batches := &reservation{lease: a.budget.Lease(namespace), request: request}, 2
+	memory, batches := &reservation{lease: a.budget.Lease(namespace), request: request, scratch: scratch.From(ctx)}, 2
 	if params.OnlyHash {
 		batches = 1
 	}
@@ -270,7 +271,7 @@ func (a *Adder) importUpload(ctx context.Context, upload *multipart.Reader, plan
 		return s.put(ctx, c, data)
 	}
 	if !plan.car {
-		im := importer{plan: plan, put: put, out: out, memory: out.memory}
+		im := importer{plan: plan, put: put, out: out, memory: out.memory, entries: entryStore{spill: spill{memory: out.memory}}}
 		return im.run(ctx, upload)
 	}
 	stored := &storedBlocks{deps: &a.deps}

@@ -1,6 +1,9 @@
 package adder
 
-import "github.com/holdfast-ipfs/holdfast/internal/share"
+import (
+	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
+)
 
 // Estimated memory per tracked item in bytes, including map and Go GC overhead but not the item's name.
 const (
@@ -46,6 +49,9 @@ type reservation struct {
 	request *share.Request // refused if the lease cannot grow; may be nil
 	held    int64          // bytes taken from the budget
 	used    int64          // the part of held that is in use
+
+	scratch *scratch.Dir     // takes large collections; may be nil
+	tables  []*scratch.Table // closed with the reservation
 }
 
 // acquire accounts for n more bytes, or fails as share.Lease.Grow does.
@@ -76,6 +82,9 @@ func (s *reservation) release(n int) {
 }
 
 func (s *reservation) close() {
+	for _, table := range s.tables {
+		table.Close()
+	}
 	s.lease.Close()
 	s.held, s.used = 0, 0
 }

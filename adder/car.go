@@ -66,7 +66,11 @@ func (im *carImporter) run(ctx context.Context, upload *multipart.Reader) ([]api
 	if err := im.fillMissing(ctx); err != nil {
 		return nil, err
 	}
-	if im.sink.shards != nil && !im.links.allBelow(im.roots[0].Cid.Cid) { // shards would keep them, uncharged, for as long as the root
+	unlinked := im.sink.shards != nil && !im.links.allBelow(im.roots[0].Cid.Cid)
+	if err := im.links.graph.err(); err != nil {
+		return nil, err
+	}
+	if unlinked { // shards would keep them, uncharged, for as long as the root
 		return nil, api.Errorf(api.CodeInvalid, "CAR has blocks that its root does not link to, which a sharded add cannot leave out; "+
 			"nothing was pinned: export the root again with 'ipfs dag export'")
 	}

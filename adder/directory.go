@@ -11,30 +11,26 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/dagbuild"
 )
 
-// directory collects the entries of a directory, at about 150 bytes each. Its nodes are built at
+// directory collects the entries of a directory. Its nodes are built at
 // the end, when all entries are known.
 type directory struct {
-	links   map[string]link
+	store   *entryStore
+	entries entryList // files and finished subdirectories
 	subdirs map[string]*directory
 	stat    dagbuild.Stat
 }
 
 // newDirectory returns an empty directory with the metadata to be preserved from an uploaded one.
 func (im *importer) newDirectory(of files.Node) *directory {
-	return &directory{stat: im.stat(of)}
+	return &directory{store: &im.entries, stat: im.stat(of)}
 }
 
 // add adds an entry. full is its path in the upload, for errors.
 func (f *directory) add(name, full string, l link) error {
-	_, file := f.links[name]
-	_, inner := f.subdirs[name]
-	if file || inner {
+	if f.subdirs[name] != nil || f.store.has(&f.entries, name) {
 		return api.Errorf(api.CodeInvalid, "upload has two entries named %q", full)
 	}
-	if f.links == nil {
-		f.links = make(map[string]link)
-	}
-	f.links[name] = l
+	f.store.add(&f.entries, name, l)
 	return nil
 }
 
@@ -44,7 +40,7 @@ func (f *directory) child(name, full string, create func() *directory) (*directo
 	if name == "" {
 		return f, nil
 	}
-	if _, taken := f.links[name]; taken {
+	if f.store.has(&f.entries, name) {
 		return nil, api.Errorf(api.CodeInvalid, "upload has both a file and a directory named %q", full)
 	}
 	child := f.subdirs[name]
@@ -75,9 +71,5 @@ func (im *importer) finishDirectory(f *directory, at string) (link, error) {
 			return link{}, err
 		}
 	}
-	entries := make([]dagbuild.Entry, 0, len(f.links))
-	for name, l := range f.links {
-		entries = append(entries, dagbuild.Entry{Name: name, Link: l})
-	}
-	return im.builder().Directory(entries, f.stat)
+	return f.store.build(im.builder(), &f.entries, f.stat)
 }

@@ -1,7 +1,7 @@
 package adder
 
 import (
-	"crypto/sha256"
+	"cmp"
 	"slices"
 
 	"github.com/ipfs/boxo/verifcid"
@@ -12,41 +12,27 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 )
 
-// blockKey identifies a CID by half the SHA-256 of its codec and multihash, so that a CAR with
-// millions of blocks can be checked in little memory.
-type blockKey [16]byte
-
 // linkChecker records the links among a stream of blocks in any order, to find the blocks below a root
 // that are not in the stream.
 type linkChecker struct {
-	index   map[blockKey]uint32 // position of each block in nodes
-	nodes   []checkedNode
-	links   []uint32           // positions of the children of all nodes
+	graph   *graph
 	missing map[uint32]cid.Cid // linked but not seen yet
 	walks   uint32
 	memory  *reservation
 }
 
-// checkedNode is a block that was seen or linked to.
-type checkedNode struct {
-	from, to uint32 // its range of linkChecker.links
-	walk     uint32 // number of the last walk that reached it
-}
-
 func newLinkChecker(memory *reservation) *linkChecker {
-	return &linkChecker{index: make(map[blockKey]uint32), missing: make(map[uint32]cid.Cid), memory: memory}
+	return &linkChecker{graph: newGraph(memory, bytesPerSeen), missing: make(map[uint32]cid.Cid), memory: memory}
 }
 
-// node returns the position of c in nodes. A new one is missing.
+// node returns the position of c in the graph. A new one is missing.
 func (s *linkChecker) node(c cid.Cid) (uint32, error) {
-	key := keyOf(c)
-	at, known := s.index[key]
-	if known {
-		return at, nil
+	at, known, err := s.graph.number(c)
+	if known || err != nil {
+		return at, err
 	}
-	at = uint32(len(s.nodes))
-	s.index[key], s.missing[at], s.nodes = at, c, append(s.nodes, checkedNode{})
-	return at, s.memory.acquire(bytesPerSeen + bytesPerMissing)
+	s.missing[at] = c
+	return at, s.memory.acquire(bytesPerMissing)
 }
 
 // addBlock records a verified block and its links, and returns the cumulative size that the block declares.
@@ -67,9 +53,11 @@ func (s *linkChecker) addBlock(c cid.Cid, data []byte) (uint64, error) {
 			return 0, err
 		}
 	}
-	s.nodes[at].from, s.nodes[at].to = uint32(len(s.links)), uint32(len(s.links)+len(children))
-	s.links = append(s.links, children...)
-	return size, s.memory.acquire(len(children) * bytesPerLink)
+	node := graphNode{links: children}
+	if s.walks > 0 { // a running walk may have marked the block
+		node.blockState = s.graph.node(at).blockState
+	}
+	return size, s.graph.define(at, node)
 }
 
 // decodeBlock calls dag.Decode within the memory budget. A block with many small fields is much larger
@@ -121,7 +109,7 @@ func (s *linkChecker) complete(root cid.Cid, depth int, find func(cid.Cid) error
 		}
 		return !missing.Defined()
 	})
-	return missing, err
+	return missing, cmp.Or(err, s.graph.err())
 }
 
 // omitted returns the missing blocks that the stream links to below root, in the order of complete.
@@ -136,15 +124,19 @@ func (s *linkChecker) omitted(root cid.Cid) (cids []cid.Cid) {
 // eachMissing walks level by level until visit returns false. It follows the links of blocks that visit adds.
 func (s *linkChecker) eachMissing(root cid.Cid, depth int, visit func(at uint32, c cid.Cid) bool) {
 	s.walks++
-	for level := []uint32{s.index[keyOf(root)]}; len(level) > 0 && len(s.missing) > 0; depth-- {
+	top, _ := s.graph.find(keyOf(root))
+	for level := []uint32{top}; len(level) > 0 && len(s.missing) > 0; depth-- {
 		var below []uint32
 		for _, at := range level {
 			if c, missing := s.missing[at]; missing && !visit(at, c) {
 				return
 			}
-			for _, child := range slices.Backward(s.links[s.nodes[at].from:s.nodes[at].to]) {
-				if depth != 0 && s.nodes[child].walk != s.walks {
-					s.nodes[child].walk, below = s.walks, append(below, child)
+			if depth == 0 {
+				continue
+			}
+			for _, child := range slices.Backward(s.graph.node(at).links) {
+				if _, first := s.graph.reach(child, s.walks); first {
+					below = append(below, child)
 				}
 			}
 		}
@@ -154,15 +146,13 @@ func (s *linkChecker) eachMissing(root cid.Cid, depth int, visit func(at uint32,
 
 // allBelow reports whether root leads to every block. Links form no cycle, so it does if all others have a parent.
 func (s *linkChecker) allBelow(root cid.Cid) bool {
-	linked := make([]bool, len(s.nodes))
-	linked[s.index[keyOf(root)]] = true
-	for _, child := range s.links {
-		linked[child] = true
+	linked := make([]bool, s.graph.count)
+	top, _ := s.graph.find(keyOf(root))
+	linked[top] = true
+	for at := range s.graph.count {
+		for _, child := range s.graph.node(at).links {
+			linked[child] = true
+		}
 	}
 	return !slices.Contains(linked, false)
-}
-
-func keyOf(c cid.Cid) blockKey {
-	sum := sha256.Sum256(cid.NewCidV1(c.Type(), c.Hash()).Bytes())
-	return blockKey(sum[:16])
 }

@@ -1,6 +1,7 @@
 package adder
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/ipfs/go-cid"
@@ -16,8 +17,7 @@ type meter struct {
 	quota  *quota
 	memory *reservation
 
-	index map[blockKey]uint32 // position of each block in nodes
-	nodes []meteredNode
+	graph *graph
 	bytes uint64             // total size of the distinct blocks received
 	sizes map[cid.Cid]uint64 // DAG size of each root; set by measure
 
@@ -26,21 +26,12 @@ type meter struct {
 	copying bool // further blocks come from the cluster, not from the client
 }
 
-// meteredNode is a block that was received or linked to.
-type meteredNode struct {
-	links    []uint32
-	size     uint32
-	walk     uint32 // number of the last walk that counted the block
-	received bool
-	uploaded bool // the client sent it
-}
-
 // newMeter returns a meter that checks an add against quota, or nil if quota is nil.
 func newMeter(quota *quota, memory *reservation) *meter {
 	if quota == nil {
 		return nil
 	}
-	return &meter{quota: quota, memory: memory, index: make(map[blockKey]uint32), sizes: make(map[cid.Cid]uint64)}
+	return &meter{quota: quota, memory: memory, graph: newGraph(memory, bytesPerMetered), sizes: make(map[cid.Cid]uint64)}
 }
 
 // add counts a block of the upload. It fails with api.CodeOverQuota if the namespace's quota is exceeded.
@@ -48,8 +39,8 @@ func (m *meter) add(ctx context.Context, c cid.Cid, data []byte) error {
 	if m == nil {
 		return nil
 	}
-	at, err := m.node(c)
-	if err != nil || m.nodes[at].received {
+	at, known, err := m.node(c)
+	if err != nil || known && m.graph.node(at).source != notReceived {
 		return err
 	}
 	m.bytes += uint64(len(data))
@@ -59,12 +50,15 @@ func (m *meter) add(ctx context.Context, c cid.Cid, data []byte) error {
 	if err := m.quota.deps.Unpinned.CheckFailed(m.quota.namespace, m.bytes); err != nil {
 		return err
 	}
-	if m.nodes[at].uploaded = !m.copying; !m.quota.pins && !m.copying {
+	if m.copying {
+		return m.receive(at, c, data, fromElsewhere)
+	}
+	if !m.quota.pins {
 		if err := m.quota.deps.Unpinned.Charge(m.quota.namespace, int64(len(data))); err != nil {
 			return err
 		}
 	}
-	return m.receive(at, c, data)
+	return m.receive(at, c, data, fromClient)
 }
 
 // has reports whether the block of c has been counted.
@@ -72,39 +66,30 @@ func (m *meter) has(c cid.Cid) bool {
 	if m == nil {
 		return false
 	}
-	at, known := m.index[keyOf(c)]
-	return known && m.nodes[at].received
+	at, known := m.graph.find(keyOf(c))
+	return known && m.graph.node(at).source != notReceived
 }
 
-// node returns the position of c in nodes, adding it if it is new. An identity CID's block counts
-// as received.
-func (m *meter) node(c cid.Cid) (uint32, error) {
-	key := keyOf(c)
-	if at, ok := m.index[key]; ok {
-		return at, nil
+// node returns the position of c in the graph, adding it unless it is known. An identity CID's block counts
+// as known and received.
+func (m *meter) node(c cid.Cid) (at uint32, known bool, err error) {
+	if at, known, err = m.graph.number(c); known || err != nil {
+		return at, known, err
 	}
-	if err := m.memory.acquire(bytesPerMetered); err != nil {
-		return 0, err
-	}
-	at := uint32(len(m.nodes))
-	m.index[key], m.nodes = at, append(m.nodes, meteredNode{})
 	if block, ok := dag.Identity(c); ok {
-		return at, m.receive(at, c, block.RawData())
+		return at, true, m.receive(at, c, block.RawData(), fromElsewhere)
 	}
-	return at, nil
+	return at, false, nil
 }
 
 // receive records the size and links of a block.
-func (m *meter) receive(at uint32, c cid.Cid, data []byte) error {
-	m.nodes[at].size, m.nodes[at].received = uint32(len(data)), true
+func (m *meter) receive(at uint32, c cid.Cid, data []byte, source blockSource) error {
+	state := blockState{size: uint32(len(data)), source: source}
 	if c.Type() == cid.DagProtobuf && dag.IsDataOnly(data, len(data)) {
-		return nil
+		return m.graph.define(at, graphNode{blockState: state})
 	}
 	links, _, err := decodeBlock(m.memory, c, data)
 	if err != nil {
-		return err
-	}
-	if err := m.memory.acquire(len(links) * bytesPerLink); err != nil {
 		return err
 	}
 	children := make([]uint32, 0, len(links))
@@ -112,14 +97,13 @@ func (m *meter) receive(at uint32, c cid.Cid, data []byte) error {
 		if i > 0 && link == links[i-1] { // a run of identical blocks counts once
 			continue
 		}
-		child, err := m.node(link)
+		child, _, err := m.node(link)
 		if err != nil {
 			return err
 		}
 		children = append(children, child)
 	}
-	m.nodes[at].links = children
-	return nil
+	return m.graph.define(at, graphNode{state, children})
 }
 
 // measure computes the size of each complete root. It fails with api.CodeOverQuota unless all of them fit
@@ -133,14 +117,14 @@ func (m *meter) measure(ctx context.Context, roots []api.AddedOutput) error {
 		if _, measured := m.sizes[root.Cid.Cid]; measured || root.Missing != nil {
 			continue
 		}
-		if err := ctx.Err(); err != nil {
-			return uploadError(ctx, err)
-		}
-		at, err := m.node(root.Cid.Cid)
+		at, _, err := m.node(root.Cid.Cid)
 		if err != nil {
 			return err
 		}
-		size := max(m.walk(at, uint32(len(m.sizes)+1)), m.surveyed)
+		size := max(m.walk(ctx, at, uint32(len(m.sizes)+1)), m.surveyed)
+		if err := cmp.Or(m.graph.err(), ctx.Err()); err != nil {
+			return uploadError(ctx, err)
+		}
 		m.sizes[root.Cid.Cid], total = size, total+size
 		if err := m.quota.check(ctx, total, len(m.sizes)); err != nil {
 			return err
@@ -154,14 +138,17 @@ func (m *meter) measure(ctx context.Context, roots []api.AddedOutput) error {
 
 // chargeUnpinned counts the blocks of a CAR that no complete root needs, like those of an add without a pin.
 func (m *meter) chargeUnpinned() error {
+	if !m.quota.pins || !m.quota.car {
+		return nil
+	}
 	var bytes int64
-	for _, node := range m.nodes {
-		if node.uploaded && node.walk == 0 {
+	for at := range m.graph.count {
+		if node := m.graph.node(at); node.source == fromClient && node.walk == 0 {
 			bytes += int64(node.size)
 		}
 	}
-	if bytes == 0 || !m.quota.pins || !m.quota.car {
-		return nil
+	if err := m.graph.err(); bytes == 0 || err != nil {
+		return err
 	}
 	return m.quota.deps.Unpinned.Charge(m.quota.namespace, bytes)
 }
@@ -181,13 +168,12 @@ func (m *meter) beginCopying() {
 }
 
 // walk returns the size of the DAG below root. As in dag.Walk, each block counts once.
-// Each walk needs a new number above 0.
-func (m *meter) walk(root, number uint32) (size uint64) {
-	for stack := []uint32{root}; len(stack) > 0; {
-		node := &m.nodes[stack[len(stack)-1]]
+// Each walk needs a new number above 0. It stops early if ctx ends.
+func (m *meter) walk(ctx context.Context, root, number uint32) (size uint64) {
+	for stack := []uint32{root}; len(stack) > 0 && ctx.Err() == nil; {
+		node, first := m.graph.reach(stack[len(stack)-1], number)
 		stack = stack[:len(stack)-1]
-		if node.walk != number {
-			node.walk = number
+		if first {
 			size += uint64(node.size)
 			stack = append(stack, node.links...)
 		}

@@ -20,10 +20,11 @@ const progressBytes = 256 << 10
 
 // importer builds UnixFS DAGs from an upload, with the same CIDs as ipfs add.
 type importer struct {
-	plan   plan
-	put    func(cid.Cid, []byte) error
-	out    *outputs
-	memory *reservation
+	plan    plan
+	put     func(cid.Cid, []byte) error
+	out     *outputs
+	memory  *reservation
+	entries entryStore
 
 	mode  os.FileMode // mode and mtime that the client sent for the current top-level entry
 	mtime time.Time
@@ -136,7 +137,7 @@ func (im *importer) addChild(ctx context.Context, into *directory, at, name stri
 		name = l.Cid.String()
 		full = path.Join(at, name)
 	}
-	if err := im.memory.acquire(bytesPerEntry + len(name)); err != nil {
+	if err := im.entries.reserve(name); err != nil {
 		return err
 	}
 	if err := into.add(name, full, l); err != nil {

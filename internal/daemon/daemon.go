@@ -1,12 +1,14 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"path/filepath"
 	"sync/atomic"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -50,6 +52,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/fdlimit"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/monitor"
@@ -145,6 +148,7 @@ type Daemon struct {
 	addresses *swarm.AddressBook // nil in simulation
 	disks     *diskmonitor.Monitor
 	spools    *spool.Store
+	scratch   *scratch.Dir
 }
 
 // New validates opts and returns a peer; Run starts it.
@@ -169,6 +173,7 @@ func New(opts Options) (*Daemon, error) {
 		metrics:    telemetry.New(),
 		workers:    worker.NewRegistry(logger, opts.Seams.wall()),
 		memory:     newRequestMemory(),
+		scratch:    scratch.NewDir(cmp.Or(opts.Seams.FS, vfs.Default), filepath.Join(opts.Dir, "scratch")),
 		readCache:  newReadCache(opts.Config),
 		membership: join.NewMembership(opts.Peer, !opts.Seams.simulated(), logger),
 		settings:   reload.New(opts.Config, opts.sources, opts.Cluster.Secret, opts.LogLevel, logger),

@@ -381,6 +381,9 @@ func (d *Daemon) serveRPC(events rpc.Events, warnings drainwarning.Checker, read
 // openAdder builds the adder and the service for resumable uploads. The adder counts the quota that
 // unfinished uploads have reserved as used.
 func (d *Daemon) openAdder() (err error) {
+	if err := d.scratch.Clear(); err != nil {
+		return err
+	}
 	probe := d.seams.Probe
 	if d.addresses != nil {
 		probe = d.addresses.Probe
@@ -413,7 +416,7 @@ func (d *Daemon) openAdder() (err error) {
 		Dir:     filepath.Join(d.opts.Dir, "uploads"),
 		Cluster: d.cluster,
 		Pinset:  d.state,
-		Adder:   measuredAdder{d.adder, d.metrics},
+		Adder:   measuredAdder{d.adder, d.metrics, d.scratch},
 		Parse:   func(query string) (api.AddParams, error) { return restapi.ParseAddQueryAt(query, d.now()) },
 		Wall:    d.now,
 		Logger:  d.loggerFor("upload"),

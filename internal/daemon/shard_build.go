@@ -46,8 +46,9 @@ func (d *Daemon) shardBuilder() *build.Builder {
 			_, err := ops.ReportBuild.Call(caller.Self(ctx), d.cluster.Operations(), report)
 			return err
 		},
-		Ask:    statusquery.Over(d.cluster),
-		Memory: d.memory,
-		Logger: d.loggerFor("shards"),
+		Ask:     statusquery.Over(d.cluster),
+		Memory:  d.memory,
+		Scratch: d.scratch,
+		Logger:  d.loggerFor("shards"),
 	}
 }

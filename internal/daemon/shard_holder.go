@@ -13,6 +13,7 @@ import (
 // rootHolder returns the node as the tracker uses it. The parts that it calls are built after the tracker.
 func (d *Daemon) rootHolder() *holder.Node {
 	return &holder.Node{
+		Scratch:     d.scratch,
 		Node:        d.node,
 		Store:       d.node,
 		NewSession:  func() holder.Session { return d.blockSources().NewSession() },

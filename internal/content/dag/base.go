@@ -68,7 +68,7 @@ func (f *Base) Removed() (*Walk, error) {
 }
 
 // compare finds the links that a block of the new DAG shares with its counterpart in the base.
-func (f *Base) compare(from blocks.Block, links []cid.Cid, seen *Set) error {
+func (f *Base) compare(from blocks.Block, links []cid.Cid, seen *LevelSet) error {
 	f.readBudget += baseReadFactor * len(from.RawData())
 	candidates := f.counterparts[Key(from.Cid())]
 	if len(candidates) == 0 {
@@ -103,7 +103,7 @@ func (f *Base) compare(from blocks.Block, links []cid.Cid, seen *Set) error {
 		case !inNew.Has(l): // a leaf
 		case !inBase.Has(l):
 			changed = append(changed, l)
-		case !seen.Has(l): // shared with the base; skip it unless the walk has already counted it
+		case seen.Requested(l) == 0: // shared with the base; skip it unless the walk has already counted it
 			f.shared.Visit(l)
 		}
 	}

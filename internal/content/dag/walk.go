@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 )
 
 // Memory limits of a walk. Pinned content is untrusted: a chain of nodes with many links each could
@@ -17,7 +18,7 @@ const (
 	// stackLimit caps the bytes of pending CIDs: about seven million links of 40 bytes. Growing the
 	// stack briefly takes up to 2.25 times as much.
 	stackLimit = 256 << 20
-	// seenLimit caps the non-raw blocks of one pin. With 256 KiB chunks that is 4 TiB with dag-pb
+	// seenLimit caps the non-raw blocks of a walk without Scratch. With 256 KiB chunks that is 4 TiB with dag-pb
 	// leaves, or 174 times as much with raw leaves.
 	seenLimit = 16 << 20
 	// leafLimit caps the raw blocks that a walk remembers: 256 GiB of default chunks, in under 50 MB.
@@ -36,16 +37,18 @@ type Walk struct {
 	// Pending, if not nil, pays for the pending links and the seen blocks beyond freeMemory bytes.
 	Pending *share.Lease
 	paid    int
+	// Scratch, if not nil, takes the seen blocks of a large DAG. The caller must then call Close, and check Err before
+	// it relies on the end of the walk.
+	Scratch *scratch.Dir
 
-	root     cid.Cid
-	levels   uint8    // levels to visit, counting the root; AllLevels if unlimited
-	stack    []byte   // per entry: the CID, its levels (depth-limited walks only), the CID's length as a uint32
-	seen     Set      // non-raw blocks already returned; unlimited walks only
-	leaves   Set      // raw blocks already returned
-	base     *Base    // DAG whose shared subtrees are skipped; unlimited walks only; may be nil
-	levelSet LevelSet // levels needed from each non-raw block; depth-limited walks only
-	blocks   uint64
-	bytes    uint64
+	root   cid.Cid
+	levels uint8    // levels to visit, counting the root; AllLevels if unlimited
+	stack  []byte   // per entry: the CID, its levels (depth-limited walks only), the CID's length as a uint32
+	seen   LevelSet // non-raw blocks already returned, with their levels in a depth-limited walk
+	leaves Set      // raw blocks already returned
+	base   *Base    // DAG whose shared subtrees are skipped; unlimited walks only; may be nil
+	blocks uint64
+	bytes  uint64
 
 	stackLimit, seenLimit, leafLimit int
 }
@@ -120,15 +123,22 @@ func (w *Walk) markSeen(c cid.Cid, levels uint8) bool {
 		return c == w.root || w.leaves.Visit(c) // a pin of one block needs no set
 	}
 	if w.levels == AllLevels {
-		return w.seen.Visit(c)
+		levels = 1 // every path needs the same
 	}
-	return w.levelSet.Request(c, levels)
+	w.seen.spill(w.Scratch)
+	return w.seen.Request(c, levels)
 }
+
+// Err reports a failure of Scratch. Blocks may then have been counted twice, and Visit fails.
+func (w *Walk) Err() error { return w.seen.table.Err() }
+
+// Close removes what the walk has in Scratch.
+func (w *Walk) Close() { w.seen.table.Close() }
 
 // NeedsContent reports whether the block of c may have links to follow. If not, Leaf can be called
 // instead of Visit.
 func (w *Walk) NeedsContent(c cid.Cid) bool {
-	return c.Prefix().Codec != cid.Raw && (w.levels == AllLevels || w.levelSet.Requested(c) > 1)
+	return c.Prefix().Codec != cid.Raw && (w.levels == AllLevels || w.seen.Requested(c) > 1 || w.Err() != nil)
 }
 
 // Leaf adds a block of size bytes to the progress without reading it. Use it if NeedsContent is false.
@@ -138,7 +148,7 @@ func (w *Walk) Leaf(c cid.Cid, size int) { w.count(c, size) }
 // and those already followed; both are 0 in an unlimited walk.
 func (w *Walk) count(c cid.Cid, size int) (levels, followed uint8) {
 	if w.levels != AllLevels && c.Prefix().Codec != cid.Raw {
-		if levels, followed = w.levelSet.Follow(c); followed > 0 {
+		if levels, followed = w.seen.Follow(c); followed > 0 {
 			return levels, followed
 		}
 	}
@@ -178,7 +188,7 @@ func (w *Walk) VisitStored(b blocks.Block, reread func() (blocks.Block, error)) 
 func (w *Walk) visit(b blocks.Block) error {
 	levels, followed := w.count(b.Cid(), len(b.RawData()))
 	if !w.NeedsContent(b.Cid()) || followed > 0 && followed == levels {
-		return nil
+		return w.Err()
 	}
 	links, err := Links(b)
 	if err != nil {
@@ -206,10 +216,12 @@ func (w *Walk) visit(b blocks.Block) error {
 		}
 	}
 	switch {
+	case w.Err() != nil:
+		return w.Err()
 	case len(w.stack) > w.stackLimit:
 		return api.Errorf(api.CodeInvalid, "DAG is too wide and deep: its pending links exceed %d MiB; pin its parts separately",
 			w.stackLimit>>20)
-	case w.seen.Len()+w.levelSet.Len() > w.seenLimit:
+	case w.Scratch == nil && w.seen.Len() > w.seenLimit:
 		return api.Errorf(api.CodeInvalid, "DAG has more than %d non-raw blocks; pin its parts separately", w.seenLimit)
 	}
 	return w.pay()
@@ -220,7 +232,7 @@ const freeMemory = 256 << 10
 
 // pay fails with api.CodeUnavailable, because a later attempt or a larger peer may have the memory.
 func (w *Walk) pay() error {
-	memory := len(w.stack) + SetEntryMemory*(w.seen.Len()+w.leaves.Len()+w.levelSet.Len())
+	memory := len(w.stack) + SetEntryMemory*w.leaves.Len() + w.Scratch.Memory(SetEntryMemory*w.seen.Len())
 	more := memory - freeMemory - w.paid
 	if w.Pending == nil || more <= 0 {
 		return nil

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
@@ -53,11 +54,12 @@ type Builder struct {
 	Stream func(ctx context.Context, pin api.Pin, holders []peer.AddrInfo) contract.Reading
 	Store  func(ctx context.Context, pin api.Pin, source iter.Seq2[blocks.Block, error]) error
 	// Verify test-decodes the stored parity of a stripe, and fails with decode.ErrParity if it is wrong.
-	Verify func(ctx context.Context, stripe api.Stripe, progress func()) error
-	Report func(context.Context, ops.BuildReport) error
-	Ask    statusquery.Asker
-	Memory *share.Pool
-	Logger *slog.Logger
+	Verify  func(ctx context.Context, stripe api.Stripe, progress func()) error
+	Report  func(context.Context, ops.BuildReport) error
+	Ask     statusquery.Asker
+	Memory  *share.Pool
+	Scratch *scratch.Dir // see dag.Walk.Scratch
+	Logger  *slog.Logger
 }
 
 const (
@@ -127,7 +129,7 @@ func (b *Builder) reportOf(ctx context.Context, pin api.Pin, holder peer.ID) cop
 func (b *Builder) build(ctx context.Context, pin api.Pin, holders []peer.AddrInfo,
 	progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
-	t := &traversal{pin: pin, index: b.Index, read: b.Stream(ctx, pin, holders), memory: b.Memory, progress: progress, more: more}
+	t := &traversal{pin: pin, index: b.Index, read: b.Stream(ctx, pin, holders), memory: b.Memory, scratch: b.Scratch, progress: progress, more: more}
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer cancel(nil)

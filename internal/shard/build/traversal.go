@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -31,6 +32,7 @@ type traversal struct {
 	index    Index
 	read     contract.Reading
 	memory   *share.Pool
+	scratch  *scratch.Dir
 	progress func(blocks, bytes uint64)
 	more     func(context.Context) error // called once after the first block; may be nil
 
@@ -79,9 +81,11 @@ func (t *traversal) run(ctx context.Context, emit func(blocks.Block) bool) (err 
 	}
 	t.walk.Pending, t.batch = t.lease(), minRequestBlocks
 	defer t.walk.Pending.Close()
+	t.walk.Scratch = t.scratch
+	defer t.walk.Close()
 	for {
 		if err := t.fill(ctx); err != nil || len(t.requests) == 0 {
-			return cmp.Or(err, t.report())
+			return cmp.Or(err, t.walk.Err(), t.report())
 		}
 		r := t.requests[0]
 		t.waiting.Store(true)

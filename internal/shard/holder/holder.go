@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 )
 
@@ -38,6 +39,7 @@ type Node struct {
 	LoadIndex   func(ctx context.Context, layout string, progress func()) error
 	NoteGarbage func()
 	Rebuilder   Rebuilder
+	Scratch     *scratch.Dir // see dag.Walk.Scratch
 }
 
 // Fetch gets what this peer must have of pin. For a sharded pin it reports the size of the entire content.

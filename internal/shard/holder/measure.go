@@ -16,6 +16,8 @@ func (n *Node) Measure(ctx context.Context, pin api.Pin) (size api.Amount, _ err
 	if err != nil {
 		return size, err
 	}
+	walk.Scratch = n.Scratch
+	defer walk.Close()
 	session := n.NewSession()
 	for c, more := walk.Next(); more; c, more = walk.Next() {
 		block, err := n.read(ctx, session, c)
@@ -27,7 +29,7 @@ func (n *Node) Measure(ctx context.Context, pin api.Pin) (size api.Amount, _ err
 		}
 	}
 	size.Blocks, size.Bytes = walk.Progress()
-	return size, nil
+	return size, walk.Err()
 }
 
 func (n *Node) read(ctx context.Context, session Session, c cid.Cid) (blocks.Block, error) {

@@ -30,7 +30,7 @@ var (
 	// storage lists the storage helpers, which know nothing of a peer.
 	storage = []string{
 		"internal/storage/atomicfile", "internal/storage/bloom", "internal/storage/fencefs",
-		"internal/storage/packscrub", "internal/storage/pebbledb", "internal/storage/zerofill", "internal/reserve",
+		"internal/storage/packscrub", "internal/storage/pebbledb", "internal/storage/scratch", "internal/storage/zerofill", "internal/reserve",
 	}
 	// peerParts lists everything that a peer is built from.
 	peerParts = []string{
@@ -66,7 +66,7 @@ var layers = []layer{
 	{pkg: "pintracker", may: storage, why: whyComponent},
 	{pkg: "monitor", why: whyComponent},
 	{pkg: "adder", may: []string{"internal/content/dagbuild", "internal/content/dag", "internal/content/reuse", "internal/replica/writeack",
-		"internal/shard/manifest", "internal/shard/stripe"}, why: whyComponent},
+		"internal/shard/manifest", "internal/shard/stripe", "internal/storage/scratch"}, why: whyComponent},
 	{pkg: "node", why: whyComponent, may: with(storage, "internal/storage/diskformat",
 		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
 		"internal/nodeseam", "internal/content/peerread", "internal/content/readahead", "internal/content/reuse", "internal/content/site")},
@@ -74,7 +74,7 @@ var layers = []layer{
 	{pkg: "internal/shard/decode", may: []string{"internal/content/dag", "internal/shard/manifest", "internal/shard/stripe"}, why: whyComponent},
 	{pkg: "internal/shard/index", may: with(storage, "internal/shard/manifest"), why: whyComponent},
 	{pkg: "internal/shard/holder", may: []string{"pintracker", "internal/content/dag", "internal/shard/decode", "internal/shard/manifest",
-		"internal/shard/stripe"}, why: "it adapts the node for the tracker"},
+		"internal/shard/stripe", "internal/storage/scratch"}, why: "it adapts the node for the tracker"},
 	{pkg: "internal/shard/manifest", why: "the format is pure"},
 	{pkg: "internal/shard/stripe", may: []string{"internal/shard/manifest"}, why: "the format is pure"},
 
@@ -104,7 +104,7 @@ var layers = []layer{
 	{pkg: "cluster/leading", may: with(mover, "cluster/internal", "internal/replica/tenantfault"), why: whyUseCase},
 	{pkg: "cluster/proving", may: with(useCase, "internal/replica/proof", "internal/shard/stripe"), why: whyUseCase},
 
-	{pkg: "internal/shard/build", may: []string{"internal/shard/decode", "internal/content/dag", "node/contract"}, why: whyFeature},
+	{pkg: "internal/shard/build", may: []string{"internal/shard/decode", "internal/content/dag", "internal/storage/scratch", "node/contract"}, why: whyFeature},
 
 	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/spool"}, why: whyHandler},
 	{pkg: "ipfsproxy", may: []string{"internal/content/dag", "internal/http/httpx", "internal/spool", "internal/content/kuborpc", "internal/replica/replace", "internal/replica/writeack"}, why: whyHandler},

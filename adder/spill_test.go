@@ -1,0 +1,112 @@
+package adder
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
+)
+
+// spilling returns the context of an add in a namespace that soon moves to fs, unless that is nil.
+func spilling(t *testing.T, fs vfs.FS) context.Context {
+	if fs == nil {
+		return actingIn(t, "acme")
+	}
+	dir := scratch.NewDir(fs, "scratch")
+	dir.Threshold = 20 << 10
+	return scratch.With(actingIn(t, "acme"), dir)
+}
+
+// scattered returns a tree that keeps returning to its directories. Some files have the same content.
+func scattered(files int) (list []part) {
+	for i := range files {
+		name := fmt.Sprint("top/large/", i)
+		if i%10 == 0 {
+			name = fmt.Sprintf("top/small-%d/%d", i%70, i)
+		}
+		list = append(list, part{name, strings.NewReader(fmt.Sprint(i % (files - 100)))})
+	}
+	return list
+}
+
+func TestSpillDoesNotChangeAnAdd(t *testing.T) {
+	for _, shardBy := range []string{"", "block", "disabled"} {
+		params, fs := api.NewAddParams(), vfs.NewMem()
+		params.Unixfs.ShardBy, params.Unixfs.ShardAbove = shardBy, 4000
+		run := func(ctx context.Context) (out []api.AddedOutput) {
+			w := newTenant(api.Quota{}, api.NamespaceUsage{})
+			if err := w.adder().Add(ctx, parts(t, scattered(1000)...), params, func(o api.AddedOutput) error { out = append(out, o); return nil }); err != nil {
+				t.Fatal(err)
+			}
+			if got, want := w.pins[0].Size, w.walkedSize(t, w.pins[0].Cid.Cid); got != want {
+				t.Errorf("%d bytes are metered, want %d", got, want)
+			}
+			return out
+		}
+		if !reflect.DeepEqual(run(spilling(t, fs)), run(actingIn(t, "acme"))) {
+			t.Errorf("sharded by %q: the outputs differ", shardBy)
+		}
+		if left, err := fs.List("scratch"); len(left) > 0 || err != nil {
+			t.Errorf("%s is left: %v", left, err)
+		}
+	}
+}
+
+func TestSpilledAdds(t *testing.T) {
+	const files = 4000
+	sharded := api.NewAddParams()
+	sharded.Unixfs.ShardAbove = 4000
+	source := newTenant(api.Quota{}, api.NamespaceUsage{})
+	if err := source.add(actingIn(t, "acme"), parts(t, scattered(files)...), sharded); err != nil {
+		t.Fatal(err)
+	}
+	want := source.pins[0]
+	var all []blocks.Block
+	for c, data := range source.stores[first] {
+		b, _ := blocks.NewBlockWithCid(data, c)
+		all = append(all, b)
+	}
+	slices.SortFunc(all, func(a, b blocks.Block) int { return len(a.RawData()) - len(b.RawData()) })
+	car := func(all []blocks.Block) []part {
+		return []part{{"car", bytes.NewReader(carOf([]cid.Cid{want.Cid.Cid}, all...))}}
+	}
+	and := func(name string) []part { return append(scattered(files), part{name, strings.NewReader("x")}) }
+	good, broken := vfs.NewMem(), errorfs.Wrap(vfs.NewMem(), errorfs.ErrInjected)
+	for name, c := range map[string]struct {
+		fs   vfs.FS
+		list []part
+		code api.Code
+	}{
+		"files in memory":        {nil, scattered(files), api.CodeTooLarge},
+		"files":                  {good, scattered(files), ""},
+		"an early name again":    {good, and("top/large/1"), api.CodeInvalid},
+		"a file as a directory":  {good, and("top/large/3001/x"), api.CodeInvalid},
+		"files on a failed disk": {broken, scattered(files), api.CodeUnavailable},
+		"a CAR":                  {good, car(all), ""},
+		"an incomplete CAR":      {good, car(all[1:]), api.CodeInvalid},
+		"a CAR on a failed disk": {broken, car(all), api.CodeUnavailable},
+	} {
+		w, params := newTenant(api.Quota{}, api.NamespaceUsage{}), sharded
+		if c.list[0].name == "car" {
+			params.Format = "car"
+		}
+		a := w.adder()
+		a.config.BatchBytes, a.budget = 1<<10, share.NewMemory(1<<20)
+		err := a.Add(spilling(t, c.fs), parts(t, c.list...), params, func(api.AddedOutput) error { return nil })
+		if err != nil && (api.CodeOf(err) != c.code || len(w.pins) > 0) || err == nil && (c.code != "" || w.pins[0].Cid != want.Cid || w.pins[0].Size != want.Size) {
+			t.Errorf("%s: %v, %d pins", name, err, len(w.pins))
+		}
+	}
+}

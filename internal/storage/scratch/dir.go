@@ -1,0 +1,58 @@
+package scratch
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// Dir is a directory for tables. It is created with the first one. A nil Dir keeps everything in memory.
+type Dir struct {
+	// Threshold is the memory, in bytes, beyond which a collection moves to a table. The default is
+	// what a table takes, so a collection pays for its memory up to here and for no more.
+	Threshold int
+
+	fs     vfs.FS
+	path   string
+	tables atomic.Uint64
+}
+
+// NewDir returns a Dir that owns everything at path.
+func NewDir(fs vfs.FS, path string) *Dir { return &Dir{Threshold: tableMemory, fs: fs, path: path} }
+
+// Clear removes the tables that an earlier process has left. No table may be open.
+func (d *Dir) Clear() error {
+	if _, err := d.fs.Stat(d.path); err != nil {
+		return nil // there is usually none; a table reports any other fault
+	}
+	if err := d.fs.RemoveAll(d.path); err != nil {
+		return fmt.Errorf("remove temporary files: %w", err)
+	}
+	return nil
+}
+
+// Spills reports whether a collection of that many bytes belongs in a table.
+func (d *Dir) Spills(memory int) bool { return d != nil && memory > d.Threshold }
+
+// Memory returns what a collection of that many bytes takes, given that a large one is in a table.
+func (d *Dir) Memory(memory int) int {
+	if d.Spills(memory) {
+		return d.Threshold
+	}
+	return memory
+}
+
+type contextKey struct{}
+
+// With returns a context that carries d, for packages whose exported API cannot.
+func With(ctx context.Context, d *Dir) context.Context {
+	return context.WithValue(ctx, contextKey{}, d)
+}
+
+// From returns the Dir in ctx, or nil.
+func From(ctx context.Context) *Dir {
+	d, _ := ctx.Value(contextKey{}).(*Dir)
+	return d
+}
