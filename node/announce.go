@@ -2,7 +2,7 @@ package node
 
 import (
 	"context"
-	"errors"
+	"iter"
 
 	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // Announcing returns Kubo's progress in announcing CIDs to the public network, or nil if it is unknown.
@@ -101,26 +102,45 @@ func filterProvider(kubo *core.IpfsNode, denied *denylist.Lists) announce.Filter
 }
 
 func init() {
-	announce.RegisterReprovider(unknownToKubo, func(r repo.Repo) *denylist.Lists {
+	announce.RegisterReprovider(func(r repo.Repo) *announce.Cycle {
 		own, _ := r.(extendedRepo)
-		return own.denied
+		return own.cycle
 	})
 }
 
-// unknownToKubo lists the CIDs to announce for which Kubo has no pin.
-func unknownToKubo(ctx context.Context, store ds.Datastore) ([]cid.Cid, error) {
-	roots, rootsErr := depthLimitedRoots(ctx, store)
-	inner, innerErr := announce.StoredInner(ctx, store)
-	return append(roots, inner...), errors.Join(rootsErr, innerErr)
+// reprovideCycle returns what the node announces in each ProvideInterval.
+func (n *Node) reprovideCycle(store *blockrepo.Store) *announce.Cycle {
+	cycle := &announce.Cycle{Denied: n.config.Denied, Logger: n.logger, WithKubo: n.config.Provide == ProvideAll}
+	if !cycle.WithKubo {
+		cycle.Sources = []announce.Source{announce.Roots(store), depthLimitedRoots(store), announce.StoredInner(store)}
+	}
+	if n.config.Provide == ProvidePinned {
+		cycle.Sources = append(cycle.Sources, announce.BelowRoots(store, n.scratch))
+	}
+	return cycle
 }
 
-// depthLimitedRoots returns the roots of depth-limited pins, for which Kubo has no pin.
-func depthLimitedRoots(ctx context.Context, store ds.Datastore) (roots []cid.Cid, err error) {
-	err = eachRecord(ctx, store, query.Query{Prefix: unbackedPrefix.String()}, func(c cid.Cid, record []byte) bool {
-		if modeOf(record).MaxDepth() > 0 {
-			roots = append(roots, c)
+// depthLimitedRoots lists the roots of depth-limited pins, for which Kubo has no pin.
+func depthLimitedRoots(store ds.Datastore) announce.Source {
+	return func(ctx context.Context) iter.Seq2[cid.Cid, error] {
+		return func(yield func(cid.Cid, error) bool) {
+			err := eachRecord(ctx, store, query.Query{Prefix: unbackedPrefix.String()}, func(c cid.Cid, record []byte) bool {
+				return modeOf(record).MaxDepth() <= 0 || yield(c, nil)
+			})
+			if err != nil {
+				yield(cid.Undef, err)
+			}
 		}
-		return true
-	})
-	return roots, err
+	}
+}
+
+// announceOverflow runs an announce.Overflow, if the node needs one, until ctx ends.
+func (p *peerManager) announceOverflow(ctx context.Context, o *openNode) {
+	isMember := func(id peer.ID) bool {
+		_, member := p.memberSet()[id]
+		return member
+	}
+	if overflow := announce.NewOverflow(o.core, p.config.ProvideInterval, isMember, p.logger); overflow != nil {
+		overflow.Run(ctx)
+	}
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"maps"
 	"testing"
 	"time"
 
@@ -32,8 +33,8 @@ func TestInnerCidsAreAnnounced(t *testing.T) {
 	c := testConfig(t)
 	holder, stop := startStoppable(t, c)
 	_, earlier := pinDatabase(t, holder, "pinned while private")
-	if stored, err := announce.StoredInner(t.Context(), holder.ops.current().store); len(stored) > 0 || err != nil {
-		t.Errorf("a private node lists %v, %v", stored, err)
+	if stored := maps.Collect(announce.StoredInner(holder.ops.current().store)(t.Context())); len(stored) > 0 {
+		t.Errorf("still stored: %v", stored)
 	}
 	stop()
 

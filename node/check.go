@@ -42,6 +42,8 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
 	if err != nil {
 		return cid.Undef, err
 	}
+	w.Scratch = n.scratch
+	defer w.Close()
 	o, ctx, done, err := n.ops.begin(ctx, "check "+pin.Cid.String())
 	if err != nil {
 		return cid.Undef, err
@@ -54,7 +56,7 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
 			return cid.Undef, withCause(ctx, err)
 		}
 		if !more {
-			return cid.Undef, nil
+			return cid.Undef, w.Err()
 		}
 		visit := verify
 		if blocks, _ := w.Progress(); blocks < from {

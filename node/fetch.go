@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,6 +89,8 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 	}
 	w.Decoders, w.Pending = n.decoders, n.pendingLinks.Lease(pin.Namespace)
 	defer w.Pending.Close()
+	w.Scratch = n.scratch
+	defer w.Close()
 	o, ctx, done, err := n.ops.begin(ctx, "fetch "+c.String())
 	if err != nil {
 		return err
@@ -118,7 +121,7 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 		defer release()
 	}
 	if err = f.run(ctx); err == nil {
-		err = f.checkMaxSize()
+		err = cmp.Or(w.Err(), f.checkMaxSize())
 	} else if ctx.Err() != nil {
 		err = f.unlessDenied(withCause(ctx, err))
 	}

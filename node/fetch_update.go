@@ -81,6 +81,8 @@ func (o *basePin) reportTotal(ctx context.Context, f *fetch) error {
 	if err != nil || dropped == nil { // dropped is nil if the pins share nothing; the progress is then already the total
 		return err
 	}
+	dropped.Scratch = f.node.scratch
+	defer dropped.Close()
 	blocks, bytes := f.walk.Progress()
 	for n := uint64(0); ; n++ {
 		if n > maxRemovedBlocks+4*blocks {
@@ -103,6 +105,9 @@ func (o *basePin) reportTotal(ctx context.Context, f *fetch) error {
 	}
 	if _, corruptFound, _ := f.open.corrupt.Counts(); corruptFound != o.corruptFound {
 		return fmt.Errorf("%w: a corrupt block was found during the fetch", dag.ErrBase)
+	}
+	if err := dropped.Err(); err != nil {
+		return err
 	}
 	droppedBlocks, droppedBytes := dropped.Progress()
 	f.progress(blocks+o.size.Blocks-min(droppedBlocks, o.size.Blocks), bytes+o.size.Bytes-min(droppedBytes, o.size.Bytes))

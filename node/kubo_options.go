@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
+	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
 	"github.com/holdfast-ipfs/holdfast/node/internal/relay"
 )
@@ -21,6 +22,7 @@ type extendedRepo struct {
 	repo.Repo
 	names   *ipnssync.Names
 	provide Provide
+	cycle   *announce.Cycle
 	denied  *denylist.Lists             // may be nil
 	serves  func(peer.ID, cid.Cid) bool // bitswap's denylist filter; nil without denylists
 	members *peerread.Members           // nil if only bitswap supplies missing blocks

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"path/filepath"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -28,6 +29,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
@@ -62,6 +64,7 @@ type Node struct {
 	roots        *rootBatcher
 	decoders     chan struct{} // see dag.Walk.Decoders
 	pendingLinks *share.Pool   // see dag.Walk.Pending
+	scratch      *scratch.Dir  // see dag.Walk.Scratch
 	fetchBuffer  fetchBuffer
 	members      *peerfetch.Members
 	downloads    *peerfetch.Downloads
@@ -107,6 +110,9 @@ type openNode struct {
 	sections        map[string]json.RawMessage                   // overridden sections of Kubo's config
 }
 
+// scratchDir holds temporary files within the repository.
+const scratchDir = "holdfast-scratch"
+
 // New returns a node. It opens nothing until Run is called. logger may be nil.
 func New(c Config, logger *slog.Logger) (*Node, error) {
 	if err := c.Validate(); err != nil {
@@ -132,6 +138,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		descents:        make(chan struct{}, maxDescents),
 		decoders:        make(chan struct{}, maxDecoders),
 		pendingLinks:    share.NewBytes("memory for pending links", memoryLimit/8),
+		scratch:         scratch.NewDir(vfs.Default, filepath.Join(c.Dir, scratchDir)),
 		fetchBuffer:     fetchBuffer{budget: memoryLimit / 16},
 		roots:           newRootBatcher(),
 		members:         peerfetch.NewMembers(c.Lend, c.Nearby),
@@ -196,6 +203,7 @@ func (n *Node) Run(ctx context.Context) error {
 		loops.Go(func() { worker.Run(closing, worker.Loop("gc", n.gc.run)) })
 	}
 	loops.Go(func() { n.peers.run(closing, o) })
+	loops.Go(func() { n.peers.announceOverflow(closing, o) })
 	loops.Go(func() { n.runDisks(closing, o) })
 	loops.Go(func() { n.runRelay(closing, o) })
 	loops.Go(func() {
@@ -243,7 +251,7 @@ func (n *Node) prepareRepo(seams *nodeseam.Seams) (dir *repoDir, unlock func(), 
 		err = checkVersion(n.config.Dir)
 	}
 	if err == nil {
-		err = n.config.configureDisks()
+		err = errors.Join(n.scratch.Clear(), n.config.configureDisks())
 	}
 	if err != nil {
 		unlock()
@@ -294,7 +302,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
 	names := ipnssync.NewNames(n.ipnsCluster())
 	extended := extendedRepo{Repo: repo, names: names, provide: n.config.Provide, denied: n.config.Denied,
-		serves: n.denylistFilter(), members: n.membersOf(repo.store), relay: n.relay, seams: n.seams}
+		serves: n.denylistFilter(), members: n.membersOf(repo.store), relay: n.relay, seams: n.seams, cycle: n.reprovideCycle(repo.store)}
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
 		Online: n.seams == nil, Permanent: true, Repo: extended, Routing: names.Option(n.routing(repo.config)), Host: n.peers.buildHost,
 		ShutdownTimeout: n.config.ShutdownTimeout,

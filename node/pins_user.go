@@ -11,9 +11,11 @@ import (
 	"github.com/ipfs/boxo/namesys"
 	pinner "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
+	ds "github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/query"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // formerClusterPinName is the name given to pins that the cluster has handed over to the user.
@@ -33,30 +35,31 @@ func (u userPins) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 			return
 		}
 		defer done()
-		ctx, cancel := context.WithCancel(ctx) // stops the goroutines that fill the channels
-		defer cancel()
-		for _, kind := range []struct {
-			mode api.PinMode
-			pins <-chan pinner.StreamedPin
-		}{{api.ModeRecursive, o.core.Pinning.RecursiveKeys(ctx, true)}, {api.ModeDirect, o.core.Pinning.DirectKeys(ctx, true)}} {
-			for pin := range kind.pins {
-				if pin.Err != nil {
-					yield(api.NodePin{}, fmt.Errorf("list user pins: %w", withCause(ctx, pin.Err)))
-					return
-				}
-				found := api.NodePin{Cid: api.NewCid(pin.Pin.Key), Mode: kind.mode, Name: pin.Pin.Name}
-				if found.Name != clusterPinName && !yield(found, nil) {
-					return
-				}
-			}
-		}
-		if err = ctx.Err(); err == nil { // cancellation closes the channels without an error
-			err = o.displacedPins(ctx, yield)
-		}
-		if err != nil {
+		if err := o.eachUserPin(ctx, yield); err != nil {
 			yield(api.NodePin{}, fmt.Errorf("list user pins: %w", withCause(ctx, err)))
 		}
 	}
+}
+
+func (o *openNode) eachUserPin(ctx context.Context, yield func(api.NodePin, error) bool) error {
+	names := blockrepo.PinNames{Store: o.store}
+	for pin, err := range o.store.Pins(ctx) {
+		if err != nil {
+			return err
+		}
+		found := api.NodePin{Cid: api.NewCid(pin.Cid), Mode: api.ModeDirect}
+		if pin.Recursive {
+			found.Mode = api.ModeRecursive
+		}
+		switch found.Name, err = names.Of(ctx, pin); {
+		case errors.Is(err, ds.ErrNotFound):
+		case err != nil:
+			return err
+		case found.Name != clusterPinName && !yield(found, nil):
+			return nil
+		}
+	}
+	return o.displacedPins(ctx, yield)
 }
 
 // displacedPins yields the users' direct pins that were replaced in Kubo by recursive cluster pins.

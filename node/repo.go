@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskformat"
+	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -43,11 +44,11 @@ var registerDatastores = sync.OnceValue(func() error {
 		if store.DatastoreTypeName() == "levelds" {
 			parse = blockrepo.ParseLevelDB(parse)
 		}
-		if err := fsrepo.AddDatastoreConfigHandler(store.DatastoreTypeName(), parse); err != nil {
+		if err := fsrepo.AddDatastoreConfigHandler(store.DatastoreTypeName(), announce.LimitKeystore(parse)); err != nil {
 			return err
 		}
 	}
-	return fsrepo.AddDatastoreConfigHandler("pebbleds", blockrepo.ParsePebble)
+	return fsrepo.AddDatastoreConfigHandler("pebbleds", announce.LimitKeystore(blockrepo.ParsePebble))
 })
 
 // Init creates the repository with a new identity, unless it exists, and then writes or checks the swarm

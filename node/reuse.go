@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -73,6 +74,8 @@ func (n *Node) survey(ctx context.Context, o *openNode, survey reuse.Survey, pro
 	}
 	w.Decoders, w.Pending = n.decoders, n.pendingLinks.Lease(survey.Namespace)
 	defer w.Pending.Close()
+	w.Scratch = n.scratch
+	defer w.Close()
 	n.recentWrites.AddRoot(survey.Root.Cid)
 	if err := o.awaitRemovals(ctx); err != nil {
 		return reuse.Finding{}, err
@@ -93,5 +96,5 @@ func (n *Node) survey(ctx context.Context, o *openNode, survey reuse.Survey, pro
 	if _, corruptFound, _ := o.corrupt.Counts(); err == nil && update.base != nil && corruptFound != update.base.corruptFound {
 		return reuse.Finding{}, dag.ErrBase
 	}
-	return found, err
+	return found, cmp.Or(err, w.Err())
 }

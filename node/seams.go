@@ -25,6 +25,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -35,8 +36,9 @@ import (
 func (n *Node) useSeams(s *nodeseam.Seams) error {
 	n.seams, n.recovery = s, blockrepo.NewRecovery(s.FS, n.config.Dir, n.logger)
 	n.gc.batchSize, n.gc.marksLimit = cmp.Or(s.Limits.GCBatch, n.gc.batchSize), s.Limits.GCMarks
+	n.scratch = scratch.NewDir(s.FS, filepath.Join(n.config.Dir, scratchDir))
 	n.peers.setSelfID(s.Host.ID())
-	if err := registerDatastores(); err != nil {
+	if err := cmp.Or(registerDatastores(), n.scratch.Clear()); err != nil {
 		return err
 	}
 	spec, err := n.config.newSpecFile()

@@ -97,6 +97,7 @@ func TestShapes(t *testing.T) {
 			a, c := start(t, testConfig(t)), testConfig(t)
 			c.Lend, _ = lending(a, -1) // bitswap takes 20 ms for each level
 			b := start(t, c)
+			b.scratch.Threshold = 1 << 10
 			joinCluster(a, b)
 			ctx, root := t.Context(), dataPin(all[len(all)-1].Cid())
 			for rest := all; len(rest) > 0; rest = rest[min(len(rest), 1000):] {

@@ -3,6 +3,7 @@ package announce
 import (
 	"bytes"
 	"context"
+	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/multiformats/go-multihash"
 	"golang.org/x/time/rate"
 
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -45,27 +47,36 @@ func DeleteInner(ctx context.Context, store ds.Write, root cid.Cid) error {
 	return store.Delete(ctx, innerKey(root))
 }
 
-// StoredInner is a Finder for the inner CIDs of all pins.
-func StoredInner(ctx context.Context, store ds.Datastore) (all []cid.Cid, err error) {
-	seen, shared := cid.NewSet(), 0
-	for entry, err := range blockrepo.Scan(ctx, store, query.Query{Prefix: innerPrefix}) {
-		if err != nil {
-			return all, err
-		}
-		hashes := multihash.NewReader(bytes.NewReader(entry.Value))
-		for i := 0; i < assuredInner || shared < sharedInner; i++ {
-			hash, err := hashes.ReadMultihash()
-			if err != nil {
-				break
-			}
-			if c := cid.NewCidV1(cid.Raw, hash); seen.Visit(c) { // only the hash is announced
-				if all = append(all, c); i >= assuredInner {
-					shared++
+// StoredInner lists the inner CIDs of all pins.
+func StoredInner(store ds.Datastore) Source {
+	return func(ctx context.Context) iter.Seq2[cid.Cid, error] {
+		return func(yield func(cid.Cid, error) bool) {
+			seen, shared := dag.Recent{Limit: 2 * sharedInner}, 0
+			for entry, err := range blockrepo.Scan(ctx, store, query.Query{Prefix: innerPrefix}) {
+				if err != nil {
+					yield(cid.Undef, err)
+					return
+				}
+				hashes := multihash.NewReader(bytes.NewReader(entry.Value))
+				for i := 0; i < assuredInner || shared < sharedInner; i++ {
+					hash, err := hashes.ReadMultihash()
+					if err != nil {
+						break
+					}
+					c := cid.NewCidV1(cid.Raw, hash) // only the hash is announced
+					if !seen.Visit(c) {
+						continue
+					}
+					if !yield(c, nil) {
+						return
+					}
+					if i >= assuredInner {
+						shared++
+					}
 				}
 			}
 		}
 	}
-	return all, ctx.Err()
 }
 
 // InnerLimiter limits the announcements of new pins' inner CIDs. The zero value is ready to use.

@@ -2,6 +2,7 @@ package announce
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -96,7 +97,8 @@ func TestInnerOfAllPinsIsBounded(t *testing.T) {
 			}
 			atOnce += len(limiter.Take(inner))
 		}
-		cycle, err := StoredInner(t.Context(), store)
+		cycle := maps.Collect(StoredInner(store)(t.Context()))
+		err := cycle[cid.Undef]
 		if want := pins*assuredInner + sharedInner; err != nil || len(cycle) != want || atOnce != want {
 			t.Errorf("%d at once and %d in a cycle, want %d; %v", atOnce, len(cycle), want, err)
 		}

@@ -39,14 +39,18 @@ func (r *Reach) Online(ctx context.Context, kubo *core.IpfsNode, isMember func(p
 	return r.online
 }
 
+// dualProvider returns the node's providers for the two DHTs, or nil if it has another kind.
+func dualProvider(kubo *core.IpfsNode) (both *dual.SweepingProvider) {
+	if queue, ok := kubo.Provider.(*buffered.SweepingProvider); ok {
+		both, _ = queue.Provider.(*dual.SweepingProvider)
+	}
+	return both
+}
+
 // takesKeys reports whether a DHT's provider has measured the network. Until then it discards new keys.
 func takesKeys(ctx context.Context, kubo *core.IpfsNode, public bool) bool {
-	queue, ok := kubo.Provider.(*buffered.SweepingProvider)
-	if !ok {
-		return true
-	}
-	both, ok := queue.Provider.(*dual.SweepingProvider)
-	if !ok {
+	both := dualProvider(kubo)
+	if both == nil {
 		return true
 	}
 	sweeping := both.LAN

@@ -2,10 +2,13 @@ package announce
 
 import (
 	"context"
+	"iter"
+	"log/slog"
+	"sync"
+	"time"
 
 	"github.com/ipfs/boxo/provider"
 	"github.com/ipfs/go-cid"
-	ds "github.com/ipfs/go-datastore"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/repo"
 	"github.com/multiformats/go-multihash"
@@ -14,56 +17,97 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 )
 
-// A Finder lists, from a repository's datastore, CIDs to announce in addition to Kubo's own.
-type Finder func(context.Context, ds.Datastore) ([]cid.Cid, error)
+// abandonedAfter ends a listing whose reader has stopped. Kubo does not cancel one if it cannot store the
+// keys, and an open query keeps the database from deleting obsolete files.
+const abandonedAfter = 6 * time.Hour
 
-// RegisterReprovider adds the CIDs from find to every reprovide cycle. Without it, Kubo announces
-// only its own pins or blocks after a restart or in a new cycle. Call it from an init function; it
-// applies to all nodes in the process. denied returns what the node of a repository omits, or nil.
-func RegisterReprovider(find Finder, denied func(repo.Repo) *denylist.Lists) {
+// A Source lists CIDs to announce, in bounded memory. It may repeat them, and may continue after an error.
+type Source func(context.Context) iter.Seq2[cid.Cid, error]
+
+// Cycle is what a node announces in each reprovide cycle.
+type Cycle struct {
+	Sources []Source
+	// WithKubo appends the CIDs of Kubo's own strategy. Only "all" streams; the others load every pin.
+	WithKubo bool
+	Denied   *denylist.Lists // may be nil
+	Logger   *slog.Logger
+}
+
+// RegisterReprovider replaces Kubo's list of CIDs by the Cycle of a node's repository, unless that is nil. Call it
+// from an init function; it applies to all nodes in the process.
+func RegisterReprovider(cycleOf func(repo.Repo) *Cycle) {
 	core.RegisterFXOptionFunc(func(node core.FXNodeInfo) ([]fx.Option, error) {
 		return append(node.FXOptions, fx.Decorate(func(n providerDeps) provider.KeyChanFunc {
-			if n.Known == nil {
-				return nil
+			if cycle := cycleOf(n.Repo); cycle != nil && n.Known != nil {
+				keys, stop := cycle.keys(n.Known)
+				n.Lifecycle.Append(fx.StopHook(stop)) // runs after the provider has closed, and before the repository does
+				return keys
 			}
-			return concatKeys(find, n.Repo.Datastore(), n.Known, denied(n.Repo))
+			return n.Known
 		})), nil
 	})
 }
 
 type providerDeps struct {
 	fx.In
-	Repo  repo.Repo
-	Known provider.KeyChanFunc `optional:"true"` // nil if the node does not announce
+	Lifecycle fx.Lifecycle
+	Repo      repo.Repo
+	Known     provider.KeyChanFunc `optional:"true"` // nil if the node does not announce
 }
 
-// concatKeys lists the CIDs from find and then Kubo's. If find fails, its CIDs wait for the next cycle.
-func concatKeys(find Finder, store ds.Datastore, known provider.KeyChanFunc, denied *denylist.Lists) provider.KeyChanFunc {
-	return func(ctx context.Context) (<-chan cid.Cid, error) {
-		found, err := find(ctx, store)
-		if err != nil && ctx.Err() != nil {
-			return nil, err
+// keys returns a function that lists a cycle. stop ends the listings and waits for them.
+func (y *Cycle) keys(known provider.KeyChanFunc) (_ provider.KeyChanFunc, stop func()) {
+	var listing sync.RWMutex
+	stopped, cancelAll := context.WithCancel(context.Background())
+	stop = func() {
+		cancelAll()
+		listing.Lock()
+		defer listing.Unlock()
+	}
+	return func(ctx context.Context) (_ <-chan cid.Cid, err error) {
+		ctx, cancel := context.WithCancel(ctx)
+		var rest <-chan cid.Cid // closed when ctx ends
+		if y.WithKubo {
+			if rest, err = known(ctx); err != nil {
+				cancel()
+				return nil, err
+			}
 		}
-		rest, err := known(ctx)
-		if err != nil {
-			return nil, err
-		}
-		all := make(chan cid.Cid)
+		all := make(chan cid.Cid, 256)
 		go func() {
 			defer close(all)
-			for _, c := range found {
-				if !isDenied(denied, c) && !send(ctx, all, c) {
-					return
-				}
+			defer cancel()
+			defer context.AfterFunc(stopped, cancel)()
+			listing.RLock()
+			defer listing.RUnlock()
+			if stopped.Err() != nil || !y.sendSources(ctx, all) || rest == nil {
+				return
 			}
-			for c := range rest { // closed when ctx ends
-				if !isDenied(denied, c) && !send(ctx, all, c) {
+			for c := range rest {
+				if !y.send(ctx, all, c) {
 					return
 				}
 			}
 		}()
 		return all, nil
+	}, stop
+}
+
+// sendSources reports whether to continue. What a source cannot list waits for the next cycle.
+func (y *Cycle) sendSources(ctx context.Context, to chan<- cid.Cid) bool {
+	for _, source := range y.Sources {
+		logged := false
+		for c, err := range source(ctx) {
+			if ctx.Err() != nil || err == nil && !y.send(ctx, to, c) {
+				return false
+			}
+			if err != nil && !logged {
+				y.Logger.Warn("cannot list all CIDs to announce; the next cycle tries again", "err", err)
+				logged = true
+			}
+		}
 	}
+	return true
 }
 
 // Allowed reports whether a CID may be announced. Identity CIDs may not: they need no provider, and
@@ -71,14 +115,15 @@ func concatKeys(find Finder, store ds.Datastore, known provider.KeyChanFunc, den
 func Allowed(c cid.Cid) bool { return c.Prefix().MhType != multihash.IDENTITY }
 
 // send sends c if it may be announced, and reports whether to continue.
-func send(ctx context.Context, to chan<- cid.Cid, c cid.Cid) bool {
-	if !Allowed(c) {
+func (y *Cycle) send(ctx context.Context, to chan<- cid.Cid, c cid.Cid) bool {
+	if !Allowed(c) || isDenied(y.Denied, c) {
 		return true
 	}
 	select {
 	case to <- c:
 		return true
 	case <-ctx.Done():
-		return false
+	case <-time.After(abandonedAfter):
 	}
+	return false
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/ipfs/go-cid"
-	ds "github.com/ipfs/go-datastore"
 )
 
 func TestRoundsLeaveOutIdentityCIDs(t *testing.T) {
@@ -15,8 +14,9 @@ func TestRoundsLeaveOutIdentityCIDs(t *testing.T) {
 	known <- inline
 	known <- hashed
 	close(known)
-	round, err := concatKeys(func(context.Context, ds.Datastore) ([]cid.Cid, error) { return nil, nil }, nil,
-		func(context.Context) (<-chan cid.Cid, error) { return known, nil }, nil)(t.Context())
+	keys, stop := (&Cycle{WithKubo: true}).keys(func(context.Context) (<-chan cid.Cid, error) { return known, nil })
+	defer stop()
+	round, err := keys(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
