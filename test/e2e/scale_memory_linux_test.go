@@ -1,0 +1,284 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"mime/multipart"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/gendag"
+)
+
+// publicPeer is a public peer whose DHT has one other server, which is no member.
+type publicPeer struct {
+	*testPeer
+	b           *testing.B
+	collections int // of Go's heap, up to the last call of peak
+}
+
+func newPublicPeer(b *testing.B, program string) *publicPeer {
+	addresses, err := net.InterfaceAddrs()
+	for _, address := range addresses {
+		if ip, ok := address.(*net.IPNet); !ok || !ip.IP.IsLoopback() {
+			err = fmt.Errorf("the address %s is not loopback", address)
+		}
+	}
+	if err != nil {
+		b.Skipf("run public peers with: unshare -n sh -c 'ip link set lo up; go test ...': %v", err)
+	}
+	base := workDir(b)
+	start := func(name, bootstrap string) *testPeer {
+		p := newPeer(b, base, name, map[string]string{"CLUSTER_IPFS_PUBLIC": "true", "CLUSTER_IPFS_BOOTSTRAP": bootstrap, "GODEBUG": "gctrace=1",
+			"CLUSTER_IPFS_PROVIDE": cmp.Or(os.Getenv("SCALE_PROVIDE"), "roots"), "CLUSTER_SCRUB_BYTES_PER_SECOND": "10GB"})
+		p.program = program
+		if p.rest, err = client.New(client.Config{Addrs: []string{loopback(p.ports.rest)}, Timeout: time.Hour}); err != nil {
+			b.Fatal(err)
+		}
+		p.mustService("init")
+		p.startReady()
+		return p
+	}
+	server := start("server", loopback(freePort(b))+"/p2p/12D3KooWEks2S21Gd4MYnSnHgm2A4LE3Qj6HHYVeDQTErssuhrwe")
+	var id api.ID
+	eventually(b, startTime, "the DHT server", func(ctx context.Context) error {
+		if id, err = server.rest.ID(ctx); err == nil && len(id.IPFS.Addresses) == 0 {
+			return fmt.Errorf("it has no address: %s", id.IPFS.Error)
+		}
+		return err
+	})
+	return &publicPeer{testPeer: start("peer", id.IPFS.Addresses[0].String()), b: b}
+}
+
+func (p *publicPeer) must(err error) {
+	p.b.Helper()
+	if err != nil {
+		p.b.Fatal(err)
+	}
+}
+
+// await polls rarely and without a limit, because the sizes are the caller's.
+func (p *publicPeer) await(done func(context.Context) bool) {
+	for !done(p.b.Context()) {
+		pause(p.b.Context(), time.Second)
+	}
+}
+
+// addNumberedFiles adds distinct files in chunks of 16 bytes, with otherwise default options. If chunked, three
+// of four have two chunks, which makes 2.5 blocks a file. It returns the root, and calls each for the files.
+func (p *publicPeer) addNumberedFiles(from, to int, chunked bool, each func(api.Cid)) (root api.Cid) {
+	body, pipe := io.Pipe()
+	defer body.Close()
+	buffered := bufio.NewWriterSize(pipe, 64<<10)
+	form := multipart.NewWriter(buffered)
+	go func() {
+		for i := from; i < to; i++ {
+			file, err := form.CreateFormFile("file", fmt.Sprintf("wiki/An_article_%d.html", i))
+			if err != nil {
+				return // the add has failed
+			}
+			if fmt.Fprintf(file, "a%15d", i); chunked && i%4 > 0 {
+				fmt.Fprintf(file, "b%15d", i)
+			}
+		}
+		pipe.CloseWithError(cmp.Or(form.Close(), buffered.Flush()))
+	}()
+	params := api.NewAddParams()
+	params.Chunker = "size-16"
+	p.must(p.rest.Add(p.b.Context(), body, form.FormDataContentType(), params, func(out api.AddedOutput) error {
+		if root = out.Cid; strings.Contains(out.Name, "/") {
+			each(out.Cid)
+		}
+		return nil
+	}))
+	return root
+}
+
+func (p *publicPeer) awaitPinned() {
+	p.await(func(ctx context.Context) bool {
+		for info, err := range p.rest.StatusAll(ctx, api.StatusQuery{Local: true, Filter: api.StatusPinQueued | api.StatusPinning | api.StatusPinError}) {
+			p.must(err)
+			for _, status := range info.PeerMap {
+				if status.Error != "" {
+					p.b.Fatal(status.Error)
+				}
+			}
+			return false
+		}
+		return true
+	})
+}
+
+func (p *publicPeer) collectGarbage() (removed uint64) {
+	for step, err := range p.rest.FollowRepoGC(p.b.Context(), true) {
+		if p.must(err); step.Error != "" {
+			p.b.Fatal(step.Error)
+		}
+		removed = step.Blocks
+	}
+	return removed
+}
+
+// maintain collects and scrubs at once.
+func (p *publicPeer) maintain() {
+	began := time.Now().Truncate(time.Second)
+	_, err := p.rest.Scrub(p.b.Context(), api.ScrubRequest{Start: true})
+	p.must(err)
+	p.collectGarbage()
+	p.await(func(ctx context.Context) bool {
+		scrubs, err := p.rest.Scrub(ctx, api.ScrubRequest{})
+		if p.must(err); scrubs[0].PinsLost > 0 {
+			p.b.Fatalf("%+v", scrubs[0])
+		}
+		return scrubs[0].Last != nil && !scrubs[0].Last.Began.Before(began)
+	})
+}
+
+// awaitAnnounced waits until the process has announced that many keys.
+func (p *publicPeer) awaitAnnounced(keys int) {
+	type stats struct {
+		Sweep struct {
+			Operations struct {
+				Past struct {
+					Keys int `json:"keys_provided"`
+				}
+			}
+		}
+	}
+	p.await(func(ctx context.Context) (done bool) {
+		response, err := p.kubo(ctx, "provide/stat", "lan", "true")
+		p.must(err)
+		p.must(kuboLines(response, func(s stats) error { done = s.Sweep.Operations.Past.Keys >= keys; return nil }))
+		return done
+	})
+}
+
+var liveHeapPattern = regexp.MustCompile(`->(\d+) MB`)
+
+// peak returns, in MiB, the largest resident memory and the largest live heap since the last call.
+func (p *publicPeer) peak() (resident, heap float64) {
+	lines := p.logLines(" MB goal")
+	for _, line := range lines[p.collections:] {
+		if found := liveHeapPattern.FindStringSubmatch(line); found != nil {
+			live, _ := strconv.ParseFloat(found[1], 64)
+			heap = max(heap, live)
+		}
+	}
+	p.collections = len(lines)
+	proc := fmt.Sprintf("/proc/%d/", p.cmd.Process.Pid)
+	resident = float64(procField(p.b, proc+"status", "VmHWM:", 0) >> 10)
+	p.must(os.WriteFile(proc+"clear_refs", []byte("5"), 0)) // resets VmHWM
+	return resident, heap
+}
+
+// BenchmarkLargeDAG adds, pins, keeps and removes one directory of over SCALE_BLOCKS tiny blocks (default two million)
+// on a public peer. It reports the time and the peak memory of each step.
+func BenchmarkLargeDAG(b *testing.B) {
+	blocks, p := gendag.Blocks(2_000_000), newPublicPeer(b, "")
+	step := func(name string, run func()) {
+		began := time.Now()
+		run()
+		resident, heap := p.peak()
+		b.Logf("%s: %.0f s, %.0f MiB resident, %.0f MiB live heap, %d MiB on disk", name, time.Since(began).Seconds(), resident, heap, dirSize(p.dir)>>20)
+		b.ReportMetric(resident, name+"-MiB")
+	}
+	var root api.Cid
+	step("add", func() { root = p.addNumberedFiles(0, blocks*2/5, true, func(api.Cid) {}) })
+	step("pin", p.awaitPinned)
+	step("keep", func() {
+		if removed := p.collectGarbage(); removed > 1 { // a new repository has an empty directory
+			b.Fatalf("GC removed %d blocks", removed)
+		}
+	})
+	step("remove", func() {
+		_, err := p.rest.Unpin(b.Context(), root)
+		p.must(err)
+		removed := uint64(0)
+		p.await(func(context.Context) bool { removed += p.collectGarbage(); return removed >= uint64(blocks) })
+	})
+	b.ReportMetric(0, "ns/op")
+}
+
+// BenchmarkPublicMemory measures the peak memory of a public peer that restarts and then announces, collects and scrubs
+// at once. It does so with a third of LARGE_PINS pins (default 600,000) and of SCALE_BLOCKS blocks (default three million),
+// then with all pins, and then with all blocks too. The differences give the bytes per pin and per block. They are upper
+// bounds, because they include caches that are still filling. SCALE_PROVIDE sets ipfs.provide.
+func BenchmarkPublicMemory(b *testing.B) {
+	pins := int(envNumber(b, "LARGE_PINS", 600_000))
+	files := gendag.Blocks(3_000_000)
+	if files/3 < pins {
+		b.Fatal("each pin is a file of the first third, so SCALE_BLOCKS must be at least three times LARGE_PINS")
+	}
+	paired(b, func(b *testing.B, program string) {
+		p := newPublicPeer(b, program)
+		var added []api.Cid
+		var resident, heap [3]float64
+		pinned, stored := 0, 0
+		for i, size := range [3]struct{ pins, files int }{{pins / 3, files / 3}, {pins, files / 3}, {pins, files}} {
+			for ; stored < size.files; stored = min(stored+20_000, size.files) {
+				p.addNumberedFiles(stored, min(stored+20_000, size.files), false, func(c api.Cid) { added = append(added[:min(len(added), pins)], c) })
+			}
+			p.pinAll(added[pinned:size.pins])
+			pinned = size.pins
+			p.restartToAnnounce()
+			p.maintain()
+			p.awaitAnnounced(pinned)
+			resident[i], heap[i] = p.peak()
+			b.Logf("%d pins, %d blocks: %.0f MiB resident, %.0f MiB live heap", pinned, stored, resident[i], heap[i])
+		}
+		for name, peak := range map[string][3]float64{"rss": resident, "heap": heap} {
+			b.ReportMetric(peak[2], name+"-MiB")
+			b.ReportMetric((peak[1]-peak[0])*(1<<20)/float64(pins-pins/3), name+"-B/pin")
+			b.ReportMetric((peak[2]-peak[1])*(1<<20)/float64(files-files/3), name+"-B/block")
+		}
+		b.ReportMetric(0, "ns/op")
+	})
+}
+
+func (p *publicPeer) pinAll(cids []api.Cid) {
+	lines := func(yield func(api.BulkLine) bool) {
+		for _, c := range cids {
+			if !yield(api.BulkLine{Cid: c}) {
+				return
+			}
+		}
+	}
+	if len(cids) > 0 {
+		for result, err := range p.rest.Bulk(p.b.Context(), lines, "") {
+			if err != nil || result.Err != nil {
+				p.b.Fatal(err, result.Err)
+			}
+		}
+	}
+	p.awaitPinned()
+}
+
+// restartToAnnounce restarts the peer so that it begins a new reprovide cycle.
+func (p *publicPeer) restartToAnnounce() {
+	_, err := p.stop(time.Minute)
+	p.must(err)
+	path := filepath.Join(p.dir, "ipfs", "config")
+	text, err := os.ReadFile(path)
+	var sections map[string]json.RawMessage
+	p.must(cmp.Or(err, json.Unmarshal(text, &sections)))
+	sections["Provide"] = json.RawMessage(`{"DHT": {"ResumeEnabled": false}}`)
+	text, err = json.Marshal(sections)
+	p.must(cmp.Or(err, os.WriteFile(path, text, 0o600)))
+	p.collections = len(p.logLines(" MB goal"))
+	p.startReady()
+	(&testCluster{t: p.b, peers: []*testPeer{p.testPeer}}).leader()
+}
