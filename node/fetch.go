@@ -145,7 +145,7 @@ func isBackground(pin api.Pin) bool {
 }
 
 // replacesCopies reports whether a pin is being moved or converted to whole copies. Other copies are removed once its
-// fetch ends, so that also hashes the raw leaves which are already stored: no scrub has read them if they were unpinned.
+// fetch ends, so that also hashes the leaves which are already stored: no scrub has read them if they were unpinned.
 func replacesCopies(pin api.Pin) bool {
 	return pin.Sharding != nil && pin.Sharding.State == api.ShardsJoining ||
 		pin.ReplicationFactorMax > 0 && len(pin.Allocations) > pin.ReplicationFactorMax
