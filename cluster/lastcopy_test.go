@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 )
 
 // An unproven copy does not count as the copy that allows another peer to be removed.
@@ -33,6 +34,12 @@ func TestLastCopyBesideUnprovenCopy(t *testing.T) {
 	if cids := last(); len(cids) != 0 {
 		t.Errorf("others have all, and these are last copies: %v", cids)
 	}
+	searching := []api.Condition{{Name: api.AlertPinsLost, Subject: packloss.AlertSubject}}
+	f.change(2, func(view *api.PeerView) { view.Report.Conditions = searching })
+	if cids := last(); !slices.Equal(cids, []api.Cid{testCid(1)}) {
+		t.Errorf("while a holder searches for the pins of a lost disk, last copies are %v", cids)
+	}
+	f.change(2, func(view *api.PeerView) { view.Report.Conditions = nil })
 	f.setLeader(testPeer(3))
 	f.change(3, func(view *api.PeerView) {
 		for i := 1; i <= 3; i++ {

@@ -62,7 +62,7 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
 		if blocks, _ := w.Progress(); blocks < from {
 			visit = o.visitLocal
 		}
-		local, err := visit(ctx, w, c)
+		local, err := o.visitDespiteStall(ctx, visit, w, c)
 		if err != nil {
 			return cid.Undef, err
 		}
@@ -75,7 +75,7 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
 // recordMissingFrom records c and the missing blocks that follow it closely in the traversal, so
 // that one fetch repairs them all.
 func (o *openNode) recordMissingFrom(ctx context.Context, pin api.Pin, w *dag.Walk, c cid.Cid) error {
-	if err := o.recordMissing(ctx, pin, c); err != nil {
+	if err := o.recordMissing(ctx, pin, c); err != nil || o.store.Disks().InMissingPack(blockrepo.Key(c)) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookaheadTimeout)

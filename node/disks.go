@@ -19,9 +19,6 @@ const (
 	diskRetireRetry = time.Minute
 )
 
-// diskLossSettled is how long after the loss of a disk a pin may still count as complete although it is not.
-const diskLossSettled = time.Hour
-
 // errDiskLost fails a write or a pin whose blocks may have been on a disk that has failed since.
 var errDiskLost = api.Errorf(api.CodeUnavailable, "a disk of this peer failed meanwhile, so some of the blocks may be lost; try again")
 
@@ -96,23 +93,18 @@ func (o *openNode) unlessDiskLost(sync func() error) func() error {
 	}
 }
 
-// runDisks acts on lost, returning and retiring disks until ctx ends.
+// runDisks checks the pack files, and acts on lost, returning and retiring disks until ctx ends.
 func (n *Node) runDisks(ctx context.Context, o *openNode) {
 	disks := o.store.Disks()
 	if disks == nil {
 		return
 	}
-	if disks.Check(); disks.Len() == 0 {
-		return
-	}
+	disks.Check()
 	states := map[string]api.DiskState{}
 	reconcile := func(ctx context.Context) error {
 		o.space.Invalidate()
 		n.logDiskStates(disks, states)
-		return disks.Reconcile(ctx, func(ctx context.Context) error {
-			n.logger.Warn("a lost disk had too many blocks to list; all pins will be checked, and the missing blocks fetched again")
-			return o.renewRepoID(ctx)
-		})
+		return disks.Reconcile(ctx)
 	}
 	worker.Run(ctx,
 		worker.Loop("disk-changes", onSignal(disks.Changed(), diskLossRetry, reconcile)),

@@ -16,6 +16,7 @@ import (
 	ds "github.com/ipfs/go-datastore"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
@@ -64,7 +65,7 @@ func TestWorkSpanningDiskLoss(t *testing.T) {
 	}
 }
 
-// A disk with more blocks than can be recorded changes the ID of the running node, and of its restarts.
+// A disk with more blocks than can be recorded is reported as lost, also after a restart, and the node keeps its ID.
 func TestLargeDiskLost(t *testing.T) {
 	ctx, c := testContext(t), testConfig(t)
 	c.Disks = []string{t.TempDir()}
@@ -77,14 +78,20 @@ func TestLargeDiskLost(t *testing.T) {
 	stop()
 	n, stop = startStoppable(t, c)
 	takeAway(t, c.Disks[0])
-	after := before
-	for tick := time.Tick(10 * time.Millisecond); after == before && ctx.Err() == nil; <-tick {
-		n.CheckDisks()
-		after, _ = n.RepoID(ctx)
+	awaitLoss := func(n *Node) string {
+		var source packloss.Source
+		for tick := time.Tick(10 * time.Millisecond); source == nil || source.Loss().ID == ""; <-tick {
+			n.CheckDisks()
+			if id, err := n.RepoID(packloss.Ask(ctx, &source)); err != nil || ctx.Err() != nil || id != before {
+				t.Fatalf("the ID was %s, and is %s, %v, %v", before, id, err, ctx.Err())
+			}
+		}
+		return source.Loss().ID
 	}
+	first := awaitLoss(n)
 	stop()
-	if again, err := start(t, c).RepoID(ctx); err != nil || again != after || after == before {
-		t.Errorf("the ID was %s, then %s, then %s, %v", before, after, again, err)
+	if again := awaitLoss(start(t, c)); again != first {
+		t.Errorf("the loss was %s, then %s", first, again)
 	}
 }
 

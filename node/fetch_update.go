@@ -58,7 +58,7 @@ func (f *fetch) useBase(ctx context.Context, from cid.Cid, was api.Amount) (rele
 		release()
 		return nil, err
 	}
-	if disks := f.open.store.Disks(); disks != nil && disks.LostWithin(diskLossSettled) {
+	if f.open.store.Disks().Loss().Open() {
 		return release, nil
 	}
 	if pinned && corrupt == 0 {

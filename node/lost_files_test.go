@@ -161,7 +161,7 @@ func inOnePiece(t *testing.T, dir string, data []byte) []byte {
 	return nil
 }
 
-// A pack lost while the node is stopped is detected at start, before any read, and its pinned
+// A pack lost while the node is stopped is detected after the start, without any read, and its pinned
 // blocks are fetched again. (INV-PINNED)
 func TestPackMissing(t *testing.T) {
 	const leaf = 64 << 10
@@ -186,7 +186,7 @@ func TestPackMissing(t *testing.T) {
 	n, stop = startStoppable(t, c)
 	select {
 	case <-n.DamageFound():
-	default:
+	case <-ctx.Done():
 		t.Error("nobody is told of damage")
 	}
 	if got := len(n.Damaged()); got != 8 {

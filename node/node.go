@@ -93,7 +93,7 @@ type openNode struct {
 	space           *blockrepo.Space
 	store           *blockrepo.Store
 	corrupt         *blockrepo.CorruptBlocks
-	repoID          atomic.Pointer[string]
+	repoID          string
 	marker          cid.Cid // block that holds the repository ID (see openRepoID); may be undefined
 	dir             *repoDir
 	leaves          leafCache
@@ -321,7 +321,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	if n.config.Denied != nil {
 		checkPaths(kubo)
 	}
-	o.repoID.Store(&id)
+	o.repoID = id
 	context.AfterFunc(closing, o.bitswapPeers.watch())
 	o.needsCompaction.Store(!o.store.SharedLog()) // the Pebble store tracks reclaimable space itself
 	o.corrupt.SetOnline(n.peers.onlineFunc(kubo.PeerHost.Network()))

@@ -56,7 +56,7 @@ func TestPinsRemovedByKubo(t *testing.T) {
 	kept(true, false, false)
 }
 
-// The blocks that were cut off a pack are reported at start, before anything reads them. (INV-PINNED)
+// The blocks that were cut off a pack are reported after the start, although nothing reads them. (INV-PINNED)
 func TestPackTruncated(t *testing.T) {
 	const leaf = 64 << 10
 	ctx := testContext(t)
@@ -75,7 +75,12 @@ func TestPackTruncated(t *testing.T) {
 	})
 	for range 2 {
 		n, stop = startStoppable(t, c)
-		if got := len(n.Damaged()); got != 3 || len(n.DamageFound()) == 0 {
+		select {
+		case <-n.DamageFound():
+		case <-ctx.Done():
+			t.Fatal("no damage is reported")
+		}
+		if got := len(n.Damaged()); got != 3 {
 			t.Errorf("%d blocks are reported as damaged, want 3", got)
 		}
 		stop()

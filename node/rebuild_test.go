@@ -186,10 +186,10 @@ func TestRebuildHoldsGC(t *testing.T) {
 func TestRebuildAfterFailedOpen(t *testing.T) {
 	c := testConfig(t)
 	n, stop := startStoppable(t, c)
-	was := *n.ops.open.repoID.Load()
+	was := n.ops.open.repoID
 	stop()
 	flip(t, c.Dir, "sst", []byte(was))
-	if n = start(t, c); *n.ops.open.repoID.Load() == was {
+	if n = start(t, c); n.ops.open.repoID == was {
 		t.Error("the repository has the same ID")
 	}
 	asideDir(t, c.Dir)

@@ -18,6 +18,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
@@ -31,16 +32,10 @@ func (n *Node) RepoID(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer done()
-	return *o.repoID.Load(), o.dir.check()
-}
-
-// renewRepoID gives the open repository a new ID, which makes the peer check all its pins.
-func (o *openNode) renewRepoID(ctx context.Context) error {
-	id, _, err := newRepoID(ctx, o.store)
-	if err == nil {
-		o.repoID.Store(&id)
+	if disks := o.store.Disks(); disks != nil {
+		packloss.Offer(ctx, lossSource{disks, n})
 	}
-	return err
+	return o.repoID, o.dir.check()
 }
 
 // repoDir detects that the directory of an open repository was removed or unmounted. Open files

@@ -54,7 +54,7 @@ func TestRepoIDWithCorruptMarker(t *testing.T) {
 			c := testConfig(t)
 			c.BlockStore = BlocksFlatfs
 			n, stop := startStoppable(t, c)
-			was := *n.ops.open.repoID.Load()
+			was := n.ops.open.repoID
 			stop()
 			path := markerFile(t, c.Dir, was)
 			good, err := os.ReadFile(path)
@@ -69,7 +69,7 @@ func TestRepoIDWithCorruptMarker(t *testing.T) {
 				return
 			}
 			n = start(t, c)
-			if same := *n.ops.open.repoID.Load() == was; same != test.same {
+			if same := n.ops.open.repoID == was; same != test.same {
 				t.Errorf("the same repository: %v", same)
 			}
 			if now, err := os.ReadFile(path); test.same && (err != nil || !bytes.Equal(now, good)) {
@@ -87,14 +87,14 @@ func TestRepoIDWithCorruptThenMissingMarker(t *testing.T) {
 	c := testConfig(t)
 	c.BlockStore = BlocksFlatfs
 	n, stop := startStoppable(t, c)
-	was := *n.ops.open.repoID.Load()
+	was := n.ops.open.repoID
 	path := markerFile(t, c.Dir, was)
 	_ = n.ops.open.corrupt.Add(t.Context(), blockrepo.Key(n.ops.open.marker), "it is said to be")
 	stop()
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	if n := start(t, c); *n.ops.open.repoID.Load() == was {
+	if n := start(t, c); n.ops.open.repoID == was {
 		t.Error("the same repository")
 	}
 }
@@ -131,7 +131,7 @@ func mustNotOpen(t *testing.T, c Config, why string) {
 func TestRepoIDWithCorruptManifest(t *testing.T) {
 	c := testConfig(t)
 	n, stop := startStoppable(t, c)
-	was := *n.ops.open.repoID.Load()
+	was := n.ops.open.repoID
 	stop()
 	dir := filepath.Join(c.Dir, "pebbleds")
 	at, err := pebble.Peek(dir, vfs.Default)
@@ -147,12 +147,12 @@ func TestRepoIDWithCorruptManifest(t *testing.T) {
 		t.Fatal(err)
 	}
 	n, stop = startStoppable(t, c)
-	now := *n.ops.open.repoID.Load()
+	now := n.ops.open.repoID
 	if now == was {
 		t.Error("the same repository")
 	}
 	stop()
-	if n = start(t, c); *n.ops.open.repoID.Load() != now {
+	if n = start(t, c); n.ops.open.repoID != now {
 		t.Error("another one at each start")
 	}
 }

@@ -84,7 +84,7 @@ func (n *Node) Conditions() []api.Condition {
 // been replaced or collected yet. The CIDs have the raw codec, because the store keeps only hashes.
 // These blocks count as missing: Complete is false for a pin that needs one, and Fetch downloads it
 // again. The list is empty while the node is not open. It has at most 10,000 blocks; further ones
-// appear as those are repaired.
+// corrupt ones appear as those are repaired. Of missing packs it has at most 5,000 blocks.
 func (n *Node) Damaged() []cid.Cid {
 	o := n.ops.current()
 	if o == nil {

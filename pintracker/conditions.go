@@ -23,7 +23,7 @@ const maxExamples = 5
 func (t *Tracker) Conditions() []api.Condition {
 	const unfinished = api.StatusPinError | api.StatusPinQueued | api.StatusPinning
 	n := t.reconciler.store.Tally()
-	var out []api.Condition
+	out := t.lossConditions()
 	add := func(c api.Condition, count uint64, sample []store.Entry, state string) {
 		if count > 0 {
 			cids, text := examples(sample)

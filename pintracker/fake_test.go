@@ -19,6 +19,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -168,6 +169,7 @@ type fakeNode struct {
 	unpinErr   func(cid.Cid) error
 	pinTakes   time.Duration
 	repoID     string
+	losses     packloss.Source       // may be nil
 	away       error                 // why the node is unavailable
 	missing    func(api.Pin) cid.Cid // returns the first missing block; may be nil
 	checked    map[string]int        // count per CID
@@ -182,7 +184,8 @@ func newNode() *fakeNode {
 		checked: map[string]int{}, damage: make(chan struct{}, 1)}
 }
 
-func (n *fakeNode) RepoID(context.Context) (string, error) {
+func (n *fakeNode) RepoID(ctx context.Context) (string, error) {
+	packloss.Offer(ctx, n.losses)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.repoID, n.away

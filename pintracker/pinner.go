@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
+	"github.com/holdfast-ipfs/holdfast/pintracker/internal/scrub"
 )
 
 // pinner pins fetched content in batches, so that the node syncs its disk once per batch.
@@ -94,13 +95,15 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 	})
 	worker.Report(ctx, batchError(ops, failed))
 	outage := p.outage.causedAny(ctx, failed)
-	var repaired []string
+	var repaired, unverified []string
 	err := p.reconciler.finish(ops, func(o *op, rec record.Record, now int64) record.Record {
 		o.copyProgress(&rec)
 		switch err := failed[o]; {
 		case err == nil:
 			if rec.Loss != "" && !isRepoChange(rec.Loss) { // after a repository change this was an ordinary fetch, not a repair
-				repaired = append(repaired, o.cid)
+				if repaired = append(repaired, o.cid); rec.Loss != scrub.PackLostText { // a missing pack casts no doubt on other blocks
+					unverified = append(unverified, o.cid)
+				}
 			}
 			if o.hasStalled() {
 				p.reconciler.resumed.add(o.pin.Cid)
@@ -118,6 +121,8 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 	p.reconciler.onPinned(began)
 	for _, key := range repaired {
 		p.reconciler.repairs.add(key)
+	}
+	for _, key := range unverified {
 		p.reconciler.onRepaired(key)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/scrub"
@@ -33,10 +34,11 @@ var errRepoUnverified = api.Errorf(api.CodeUnavailable,
 // repoCheck verifies that the records describe the repository that the node has open. No pin is
 // reported as pinned until it has done so.
 type repoCheck struct {
-	pinned   pinnedRecords
-	node     Repository
-	scrubber *scrub.Scrubber
-	logger   *slog.Logger
+	pinned     pinnedRecords
+	node       Repository
+	scrubber   *scrub.Scrubber
+	lossSearch *scrub.LossSearch
+	logger     *slog.Logger
 
 	verified chan struct{} // closed once the repository is verified
 	once     sync.Once     // closes verified
@@ -65,13 +67,18 @@ func (r *repoCheck) readVerified(read func() ([]store.Entry, error)) ([]store.En
 // restored backup has the same ID but lacks some. If that check exceeds startupCheckTime, verify
 // returns the key after which it must continue in the background.
 func (r *repoCheck) verify(ctx context.Context) (rest *string, err error) {
-	id, err := r.node.RepoID(ctx)
-	for ; err != nil; id, err = r.node.RepoID(ctx) {
+	var losses packloss.Source
+	asking := packloss.Ask(ctx, &losses)
+	id, err := r.node.RepoID(asking)
+	for ; err != nil; id, err = r.node.RepoID(asking) {
 		worker.Report(ctx, fmt.Errorf("read the IPFS repository ID: %w", err))
 		r.logger.Warn("cannot read the IPFS repository ID", "err", err, "next_try", nodePollInterval)
 		if !backoff.Sleep(ctx, nodePollInterval) {
 			return nil, nil
 		}
+	}
+	if err := r.lossSearch.Attach(losses); err != nil {
+		return nil, err
 	}
 	records := r.pinned.store
 	known, err := records.Meta(store.MetaRepoID)
@@ -100,7 +107,7 @@ func (r *repoCheck) verify(ctx context.Context) (rest *string, err error) {
 
 // requeueAll requeues all pins after a change of repository.
 func (r *repoCheck) requeueAll(ctx context.Context, was, is string) error {
-	r.logger.Warn("IPFS repository was rebuilt, replaced or emptied, or lost a disk; checking all pins and fetching missing blocks",
+	r.logger.Warn("IPFS repository was rebuilt, replaced or emptied; checking all pins and fetching missing blocks",
 		"pins", r.pinned.store.Count(api.StatusPinned), "was", was, "is", is)
 	return r.pinned.markAllLost(ctx, errRepoChanged)
 }

@@ -26,7 +26,7 @@ func (t *Tracker) Status(c cid.Cid) (api.PinInfoShort, bool, error) {
 
 // statuses is Status for sorted CIDs. It omits those that have no status.
 func (t *Tracker) statuses(cids []cid.Cid) ([]api.PinInfo, error) {
-	return t.readStatuses(func() ([]store.Entry, error) { return t.reconciler.preview(cids) })
+	return t.readStatuses(func() ([]store.Entry, error) { return t.previewConfirmed(cids) })
 }
 
 // readStatuses converts the records from read into statuses for users.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"math/rand/v2"
 	"time"
 
@@ -104,7 +105,9 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 		r.policy.ClaimsOn = source.ClaimsOn
 	}
 	pinned := pinnedRecords{reconciler: r, logger: deps.Logger}
-	scrubber := scrub.New(scrub.Config{Every: cfg.ScrubEvery, Bytes: cfg.ScrubBytes}, pinned, deps.Node, deps.Logger)
+	// A lost disk can affect millions of pins, so they are not logged one by one.
+	lossSearch := scrub.NewLossSearch(lossRecords{pinnedRecords{r, slog.New(slog.DiscardHandler)}}, deps.Node, deps.Logger)
+	scrubber := scrub.New(scrub.Config{Every: cfg.ScrubEvery, Bytes: cfg.ScrubBytes}, pinned, lossSearch.CorruptOnly(), deps.Logger)
 	r.onRepeated, r.onRepaired, r.onPinned = scrubber.Repeated, scrubber.Repaired, scrubber.Fetched
 	workers := workersFor(cfg, deps.Held)
 	outage := &nodeOutage{node: deps.Node}
@@ -115,7 +118,7 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 		measureSharded: deps.MeasureSharded, unmeasured: make(chan api.Pin, maxUnmeasured)}
 	return &Tracker{
 		maxPinSize: cfg.PinMost, reconciler: r, scrubber: scrubber, workers: workers, pinner: pinner,
-		repoCheck: &repoCheck{pinned: pinned, node: deps.Node, scrubber: scrubber, logger: deps.Logger, verified: make(chan struct{})},
+		repoCheck: &repoCheck{pinned: pinned, node: deps.Node, scrubber: scrubber, lossSearch: lossSearch, logger: deps.Logger, verified: make(chan struct{})},
 		follower:  &follower{reconciler: r, source: deps.Source, logger: deps.Logger, wake: r.toDiff},
 		fetcher: &fetcher{reconciler: r, node: deps.Node, updater: deps.Updater, holders: deps.Holders, workers: workers,
 			pinner: pinner, shallow: shallow, outage: outage, wake: r.toFetch},
@@ -165,6 +168,7 @@ func (t *Tracker) Run(ctx context.Context) error {
 	g.Go(func() error { return t.reconciler.syncLoop(gctx) })
 	g.Go(func() error { return t.scrubber.ResumeCheckPins(gctx, rest) })
 	g.Go(func() error { return worker.Essential("scrub", t.scrubber.Run).Run(gctx) })
+	g.Go(func() error { return t.repoCheck.lossSearch.Run(gctx) })
 	g.Go(func() error { return t.repoCheck.watch(gctx) })
 	if index := t.follower.catchUp(gctx); gctx.Err() == nil {
 		t.follower.requestDiff()

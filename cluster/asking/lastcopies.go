@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -104,7 +105,8 @@ func (c *Statuses) withoutLiveCopy(ctx context.Context, of []peer.ID) iter.Seq2[
 		if id == c.cfg.Self { // this peer is up, but its IPFS node may be down
 			lost = known && view.State == api.PeerNodeDown
 		}
-		return lost || slices.Contains(of, id)
+		// A peer that is searching for the pins of a lost disk does not list them all as unfinished yet.
+		return lost || slices.Contains(of, id) || slices.ContainsFunc(view.Report.Conditions, packloss.IsAlert)
 	})
 	return func(yield func(api.Pin, error) bool) {
 		for i, id := range of {

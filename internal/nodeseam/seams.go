@@ -34,7 +34,7 @@ type Limits struct {
 	LargeBlockBytes int   // size from which a block goes to a pack
 	GCBatch         int   // blocks that GC removes while it holds its lock
 	GCMarks         int   // marks that GC holds in memory before it writes them and a checkpoint
-	LostBlocks      int   // corrupt blocks that are listed, and lost ones that are recorded at once
+	LostBlocks      int   // corrupt blocks that are listed; half as many lost ones are recorded
 }
 
 // Bitswap is what the node needs of bitswap.

@@ -253,7 +253,7 @@ func TestDiskVanishes(t *testing.T) {
 	c.noPanic()
 }
 
-// A disk with more than 10,000 blocks is repaired through a check of all pins, at the same cost.
+// A disk with more blocks than can be recorded is repaired at the same cost.
 func TestLargeDiskVanishes(t *testing.T) {
 	if os.Getenv("LARGE_DISKS") == "" {
 		t.Skip("it needs 3 GiB of memory; set LARGE_DISKS=1")
@@ -261,8 +261,8 @@ func TestLargeDiskVanishes(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	p, disks := c.joinWithDisks(t, [3]int{700, 50_000, 700})
 	files := c.addFiles(t, p, 50, api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
-	if lost := c.loseSecondDisk(t, p, disks, files); len(p.logLines("too many blocks to list")) != 1 {
-		t.Errorf("the loss of %d bytes did not cause one check of all pins", lost)
+	if lost := c.loseSecondDisk(t, p, disks, files); len(p.logLines("checking all pins")) > 0 {
+		t.Errorf("the loss of %d bytes caused a check of all pins", lost)
 	}
 	if err := p.hasLocally(t.Context(), files); err != nil {
 		t.Error(err)

@@ -16,7 +16,7 @@ type layer struct {
 var common = []string{"internal/operation", "internal/shard/defaultcode", "internal/shard/owner", "internal/shard/siblings", "internal/replica/affinity",
 	"api", "internal/pinset/cidform", "internal/pinset/promise", "internal/pinset/reduction", "internal/pinset/trash", "internal/parse/syntax", "internal/share", "internal/util/backoff",
 	"internal/storage/writescope", "internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/replica/statusquery",
-	"internal/pinset/layout", "internal/observe/alerts", "internal/version/oldtext",
+	"internal/pinset/layout", "internal/observe/alerts", "internal/version/oldtext", "internal/storage/packloss",
 }
 
 // with returns base and more as a new list.

@@ -46,7 +46,7 @@ type Limits struct {
 	GCBatch         int   // blocks that GC removes while it holds its lock
 	GCMarks         int   // marks that GC holds in memory before it writes them and a checkpoint
 	ChangeFeed      int   // CIDs in the pinset's change feed
-	LostBlocks      int   // corrupt blocks that are listed, and lost ones that are recorded at once
+	LostBlocks      int   // corrupt blocks that are listed; half as many lost ones are recorded
 }
 
 // Cluster is a simulated cluster with its clients and invariant checker. It belongs to one synctest

@@ -29,8 +29,8 @@ import (
 var corruptPrefix = ds.NewKey("/holdfast/damaged")
 
 const (
-	// maxCorruptBlocks limits how many corrupt blocks are held in memory and listed, and how many lost
-	// ones are recorded at once. The records on disk have no limit.
+	// maxCorruptBlocks limits how many corrupt blocks are held in memory and listed. The records on disk
+	// have no limit, but the blocks of missing packs are recorded only up to half of it.
 	maxCorruptBlocks = 10_000
 	// maxBlockAlerts is how many corrupt blocks get an alert of their own.
 	maxBlockAlerts = 20
@@ -57,6 +57,7 @@ type CorruptBlocks struct {
 	// absentDisks returns the disks that are out of use. NewStore sets it if there are disks besides
 	// the repository's; lost blocks then share one alert and are not reported as corrupt.
 	absentDisks func() []string
+	disks       *Disks // nil if the store has no packs
 
 	count atomic.Int64 // all blocks, including the unlisted ones; changed under mu
 
@@ -158,7 +159,7 @@ func (d *CorruptBlocks) tally(why string, n int) {
 }
 
 // Reasons for lost blocks. They are the stored values of the records, so they must not
-// change. reasonLost alone means that no pin is known to need the block.
+// change. reasonLost alone means that the block is in a missing pack.
 const (
 	reasonLost       = "it is gone"
 	reasonLostNeeded = reasonLost + ", and a pin needs it"
@@ -266,7 +267,13 @@ func (d *CorruptBlocks) RecordUnreadable(ctx context.Context, err error) error {
 // block has arrived meanwhile or the disk cannot be queried. An existing record of a lost block is
 // removed only if the block is certainly present, and that of a corrupt block is left alone.
 func (d *CorruptBlocks) RecordMissing(ctx context.Context, block ds.Key) error {
-	isNew, _ := d.record(ctx, block, reasonLostNeeded) // if the write fails, the next GC run finds the block again
+	why := reasonLostNeeded
+	if d.disks.InMissingPack(block) {
+		if why = reasonLost; !d.hasRoomForLost() || d.disks.Stalled() {
+			return nil // its pins are found without a record; see Disks.Loss
+		}
+	}
+	isNew, _ := d.record(ctx, block, why) // if the write fails, the next GC run finds the block again
 	if !isNew && !d.isLost(block) {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/dustin/go-humanize/english"
@@ -49,6 +50,10 @@ type Disks struct {
 	*diskset.Set
 	store   *hybridStore
 	corrupt *CorruptBlocks
+
+	loss        atomic.Pointer[loss]
+	lossChanged chan struct{} // capacity 1
+	corruptOnly corruptOnly
 }
 
 // Disks returns the disks of the store, or nil if its datastore has no packs.
@@ -61,7 +66,12 @@ func findDisks(wrapped ds.Datastore, corrupt *CorruptBlocks) *Disks {
 	if found == nil {
 		return nil
 	}
-	return &Disks{Set: found.disks, store: found, corrupt: corrupt}
+	d := &Disks{Set: found.disks, store: found, corrupt: corrupt, lossChanged: make(chan struct{}, 1)}
+	d.loss.Store(found.lossAtStart())
+	if corrupt != nil {
+		corrupt.disks = d
+	}
+	return d
 }
 
 // Losses is diskset.Set.Losses, or 0 if d is nil.
@@ -98,9 +108,9 @@ func (d *Disks) IsLost(block ds.Key) (bool, error) {
 }
 
 // FindOnlyCopies searches the packs for older copies of lost blocks, unless no block is recorded as
-// damaged. d may be nil.
+// damaged and no loss is open. d may be nil.
 func (d *Disks) FindOnlyCopies(ctx context.Context) error {
-	if d == nil || d.store.packs.Load() == nil || d.corrupt.count.Load() == 0 {
+	if d == nil || d.store.packs.Load() == nil || d.corrupt.count.Load() == 0 && !d.Loss().Open() {
 		return nil
 	}
 	if err := d.store.packs.Load().FindOnlyCopies(ctx); err != nil {
@@ -109,39 +119,12 @@ func (d *Disks) FindOnlyCopies(ctx context.Context) error {
 	return d.corrupt.clearReturned(ctx)
 }
 
-// Reconcile does for the open store what recordLostBlocks does at start: it records the blocks of
-// fenced disks as lost, or calls renewID if there are too many, so that all pins are checked. It
-// also drops the records of blocks that are back.
-func (d *Disks) Reconcile(ctx context.Context, renewID func(context.Context) error) error {
-	packs := d.store.packs.Load()
-	if packs == nil {
-		return nil
-	}
-	if err := d.corrupt.clearReturned(ctx); err != nil {
-		return err
-	}
-	missing, err := packs.FindMissing()
-	if err != nil {
-		return err
-	}
-	lost, unknown := missing.Blocks(ctx, d.corrupt.limit+1)
-	recorded := unknown == nil && len(lost) <= d.corrupt.limit
-	if recorded {
-		recorded, err = d.corrupt.recordLost(ctx, slices.DeleteFunc(lost, func(block ds.Key) bool {
-			has, _ := d.store.Has(ctx, block)
-			return has
-		}))
-	}
-	if !recorded || err != nil {
-		if err := renewID(ctx); err != nil {
-			return err
-		}
-	}
-	return missing.Forget()
-}
-
 // MoveRetiring moves the packs of the retiring disks to the others, and retires those that it empties.
+// It calls CheckFiles first.
 func (d *Disks) MoveRetiring(ctx context.Context) (failed error) {
+	if err := d.CheckFiles(ctx); err != nil {
+		return err
+	}
 	for _, v := range d.Retiring() {
 		packs, err := d.store.ensurePacks()
 		if err == nil {
@@ -157,32 +140,37 @@ func (d *Disks) MoveRetiring(ctx context.Context) (failed error) {
 	return failed
 }
 
-// recordLost durably records absent blocks as lost, with one sync. It records none, and returns
-// false, if the set would exceed maxCorruptBlocks.
-func (d *CorruptBlocks) recordLost(ctx context.Context, blocks []ds.Key) (fit bool, err error) {
+// recordLost durably records those of blocks that are absent as lost, with one sync, and reports whether all fit.
+// It leaves half of the list for corrupt blocks, because their pins are found through it.
+func (d *CorruptBlocks) recordLost(ctx context.Context, blocks []ds.Key) (all bool, err error) {
 	d.recordsMu.Lock()
 	defer d.recordsMu.Unlock()
-	blocks = slices.DeleteFunc(blocks, func(block ds.Key) bool { return d.Check(block) != nil })
-	if len(blocks) == 0 || int(d.count.Load())+len(blocks) > d.limit {
-		return len(blocks) == 0, nil
-	}
-	defer signal(d.changed)
+	all, before := true, d.count.Load()
 	for _, block := range blocks {
-		if d.Check(block) != nil { // the packs may have it twice
+		if has, _ := d.store.Has(ctx, block); has || d.Check(block) != nil {
 			continue
+		}
+		if all = d.hasRoomForLost(); !all {
+			break
 		}
 		d.insert(block, reasonLost)
 		if err := d.store.Put(ctx, recordKey(block), []byte(reasonLost)); err != nil {
-			return true, fmt.Errorf("record the blocks of a lost disk: %w", err)
+			return false, fmt.Errorf("record the blocks of missing packs: %w", err)
 		}
 		// A writer that stored the block again before it was recorded did not clear the record.
 		if has, _ := d.store.Has(ctx, block); has && d.store.Delete(ctx, recordKey(block)) == nil {
 			d.remove(block, false)
 		}
 	}
-	d.logger.Warn("blocks were lost with a disk; those that pins need will be fetched again", "blocks", len(blocks))
-	return true, d.store.Sync(ctx, corruptPrefix)
+	if d.count.Load() == before {
+		return all, nil
+	}
+	defer signal(d.changed)
+	d.logger.Warn("blocks were lost with a disk or a pack file; those that pins need will be fetched again", "at_least", len(blocks))
+	return all, d.store.Sync(ctx, corruptPrefix)
 }
+
+func (d *CorruptBlocks) hasRoomForLost() bool { return 2*int(d.count.Load()) < d.limit }
 
 // clearReturned drops the records of lost blocks that are present again.
 func (d *CorruptBlocks) clearReturned(ctx context.Context) error {
@@ -232,5 +220,5 @@ func (d *CorruptBlocks) summarizeLost(listed []cid.Cid) (corrupt []cid.Cid, tota
 		where, remedy = "on a disk that is out of use ("+strings.Join(absent, ", ")+")", "See the alert disk, and 'cluster-ctl disks ls'."
 	}
 	return corrupt, total, alerts.Raise(api.Condition{Name: api.AlertPinsLost, Subject: "disk", Count: uint64(lost), Remedy: remedy,
-		Detail: fmt.Sprintf("%s %s; those that pins need are fetched if another peer has them", english.Plural(lost, "block was", "blocks were"), where)})
+		Detail: fmt.Sprintf("at least %s %s; those that pins need are fetched if another peer has them", english.Plural(lost, "block was", "blocks were"), where)})
 }

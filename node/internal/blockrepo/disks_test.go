@@ -2,7 +2,6 @@ package blockrepo
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -36,10 +35,9 @@ type machine struct {
 	inject atomic.Pointer[func(errorfs.Op) error]
 	room   map[string]uint64 // bytes for packs by directory; default: 100 MiB
 
-	store   *Store
-	disks   *Disks
-	renewed int // times that the repository's ID was renewed
-	blocks  int // number written
+	store  *Store
+	disks  *Disks
+	blocks int // number written
 }
 
 var threeDisks = []string{"/a", "/b", "/c"}
@@ -118,12 +116,13 @@ func (m *machine) close() {
 	}
 }
 
-// settle does what the disk monitor and the node do every few seconds.
+// settle does what the disk monitor, the node and the tracker do every few seconds.
 func (m *machine) settle() {
 	m.Helper()
 	m.disks.Check()
 	synctest.Wait()
-	m.must(m.disks.Reconcile(m.Context(), func(context.Context) error { m.renewed++; return nil }))
+	m.must(errors.Join(m.disks.CheckFiles(m.Context()), m.disks.Reconcile(m.Context())))
+	m.disks.Searched(m.disks.Loss())
 }
 
 // wait lets a minute pass.
@@ -174,8 +173,8 @@ func (m *machine) absent() (out []int) {
 func (m *machine) expectLost(want int) []int {
 	m.Helper()
 	absent := m.absent()
-	if recorded := len(m.store.Corrupt().List()); len(absent) != want || recorded != want || m.renewed > 0 {
-		m.Fatalf("%d blocks are missing and %d recorded, want %d; the ID was renewed %d times", len(absent), recorded, want, m.renewed)
+	if recorded := len(m.store.Corrupt().List()); len(absent) != want || recorded != want {
+		m.Fatalf("%d blocks are missing and %d recorded, want %d", len(absent), recorded, want)
 	}
 	return absent
 }
@@ -439,7 +438,9 @@ func TestDiskReadErrors(t *testing.T) {
 		m.absent()
 		m.expect("/b", api.DiskFailed)
 		m.settle()
-		m.expectLost(24)
+		if m.expectLost(24); len(m.disks.Corrupt()) > 0 {
+			m.Errorf("%d blocks of the fenced disk would start a quick scrub", len(m.disks.Corrupt()))
+		}
 	})
 }
 
@@ -463,16 +464,52 @@ func TestDiskRejectsWrites(t *testing.T) {
 	}
 }
 
-// With more lost blocks than can be recorded, the repository gets a new ID, once.
-func TestDiskWithManyBlocks(t *testing.T) {
+// A stalled disk that does not return is lost after its grace, or when it is given up. Until then its
+// loss is open, but nothing is scanned or recorded.
+func TestStalledDiskIsLostAfterGrace(t *testing.T) {
+	for _, givenUp := range []bool{false, true} {
+		onMachine(t, func(m *machine) {
+			m.open(threeDisks...)
+			m.write(24)
+			defer m.hang("/b")()
+			m.absent()
+			var reconcile errgroup.Group
+			reconcile.Go(func() error { return m.disks.Reconcile(m.Context()) })
+			began, want := time.Now(), diskset.StallGrace
+			<-time.After(time.Minute - time.Millisecond)
+			if loss := m.disks.Loss(); !loss.Open() || loss.ID != "" || m.store.IndexScans() > 0 || len(m.store.Corrupt().List()) > 0 {
+				m.Errorf("the loss is %+v after %d scans", loss, m.store.IndexScans())
+			}
+			if givenUp {
+				m.must(m.disks.Retire("/b", true))
+				want = time.Minute
+			}
+			m.must(reconcile.Wait())
+			if m.expectLost(8); time.Since(began) != want || m.disks.Loss().ID == "" {
+				m.Errorf("the loss is %+v after %s", m.disks.Loss(), time.Since(began))
+			}
+		})
+	}
+}
+
+// A search does not end a loss that began after it, even of the same disk.
+func TestSecondLossDuringSearch(t *testing.T) {
 	onMachine(t, func(m *machine) {
 		m.open(threeDisks...)
 		m.write(24)
-		m.store.Corrupt().count.Store(maxCorruptBlocks - 7)
-		m.unmount("/b")
-		m.wait()
-		if m.renewed != 1 || len(m.absent()) != 8 {
-			t.Errorf("the ID was renewed %d times, and %v are missing", m.renewed, m.absent())
+		lose := func() {
+			m.unmount("/b")
+			m.disks.Check()
+			synctest.Wait()
+			m.must(m.disks.Reconcile(m.Context()))
+		}
+		lose()
+		first := m.disks.Loss()
+		m.mount("/b", "/b")
+		m.must(m.disks.Use(m.Context(), "/b"))
+		lose()
+		if m.disks.Searched(first); m.disks.Loss().ID == "" || m.disks.Loss() == first {
+			m.Errorf("the loss was %+v, and is %+v", first, m.disks.Loss())
 		}
 	})
 }

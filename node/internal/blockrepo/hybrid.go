@@ -92,7 +92,7 @@ func openLimited(fs vfs.FS, path string, cacheSize int64, limits nodeseam.Limits
 	}
 	if err = errors.Join(err, statErr); packs && err == nil {
 		if _, err = s.ensurePacks(); err == nil {
-			err = s.recordLostBlocks(context.Background())
+			err = s.checkForeignPacks(context.Background())
 		}
 	}
 	if err != nil {
@@ -131,7 +131,7 @@ func (s *hybridStore) ensurePacks() (*pack.Store, error) {
 	}
 	id, err := s.previousID()
 	if err == nil {
-		err = s.setID(p, id)
+		err = s.setID(id)
 	}
 	if err != nil && !errors.Is(err, ds.ErrNotFound) {
 		return nil, errors.Join(err, p.Close())
@@ -169,9 +169,8 @@ func (s *hybridStore) previousID() ([]byte, error) {
 
 func (s *hybridStore) idFile() string { return s.fs.PathJoin(s.path+packsSuffix, "repository") }
 
-// setID writes the repository ID to the database and the pack directory. It clears the list of
-// missing packs, because a new ID causes all pins to be checked anyway.
-func (s *hybridStore) setID(packs *pack.Store, id []byte) error {
+// setID writes the repository ID to the database and the pack directory.
+func (s *hybridStore) setID(id []byte) error {
 	if err := atomicfile.Replace(s.fs, s.idFile(), id); err != nil {
 		return fmt.Errorf("write the repository's ID to the pack directory: %w", err)
 	}
@@ -186,7 +185,7 @@ func (s *hybridStore) setID(packs *pack.Store, id []byte) error {
 	if err != nil {
 		return fmt.Errorf("write the repository's ID: %w", err)
 	}
-	return packs.Missing.Forget()
+	return nil
 }
 
 // repoID returns the repository ID, or ds.ErrNotFound if the database and the packs do not belong together.
@@ -306,7 +305,7 @@ func (s *hybridStore) Has(ctx context.Context, key ds.Key) (bool, error) {
 
 func (s *hybridStore) Put(ctx context.Context, key ds.Key, value []byte) error {
 	if packs := s.packs.Load(); packs != nil && key == RepoIDKey {
-		return s.setID(packs, value)
+		return s.setID(value)
 	}
 	b := hybridBatch{store: s}
 	return errors.Join(b.Put(ctx, key, value), b.Commit(ctx))

@@ -153,7 +153,7 @@ func TestHybridAfterCrashes(t *testing.T) {
 				}
 			}
 		}
-		if lost, err := crashed.countOtherRecords(ctx, nil); err != nil || lost > 0 {
+		if lost, err := crashed.countLost(ctx); err != nil || lost > 0 {
 			t.Fatalf("%d blocks are said to have been in packs that are away, %v", lost, err)
 		}
 		if p := crashed.packs.Load(); p != nil && p.Bytes() > 0 {

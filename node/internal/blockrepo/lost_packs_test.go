@@ -1,6 +1,7 @@
 package blockrepo
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,15 +10,14 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	ds "github.com/ipfs/go-datastore"
 
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
-// The blocks of missing packs are recorded at the next start. If there are too many, the repository
-// loses its ID instead. The records are dropped when the packs return.
+// The loss of packs is reported after every start until its pins are searched, whatever its size, and the
+// repository keeps its ID. The records of its blocks are dropped when the packs return.
 func TestLostPacks(t *testing.T) {
-	for _, blocks := range []int{30, maxCorruptBlocks, maxCorruptBlocks + 1} {
+	for _, blocks := range []int{30, maxCorruptBlocks / 2, maxCorruptBlocks + 1} {
 		t.Run(fmt.Sprint(blocks), func(t *testing.T) {
 			ctx := t.Context()
 			fs := vfs.NewMem()
@@ -45,16 +45,14 @@ func TestLostPacks(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+				must(t, errors.Join(findDisks(s, d).CheckFiles(ctx), d.disks.Reconcile(ctx)))
 				return d
 			}
 			if d := reopen(); len(d.List()) > 0 {
 				t.Errorf("%d blocks are damaged before anything was lost", len(d.List()))
 			}
 			movePacks(t, fs, dbPath+packsSuffix, "/away")
-			want := blocks
-			if blocks > maxCorruptBlocks {
-				want = 0
-			}
+			want := min(blocks, maxCorruptBlocks/2)
 			for range 2 {
 				d := reopen()
 				if got := len(d.List()); got != want || int(d.count.Load()) != want || len(d.changed) != min(want, 1) {
@@ -65,19 +63,14 @@ func TestLostPacks(t *testing.T) {
 						t.Errorf("nobody knows yet whether a pin needs any: %s", c.Message)
 					}
 				}
-				_, err := s.Get(ctx, RepoIDKey)
-				if renamed := errors.Is(err, ds.ErrNotFound); renamed != (want == 0) {
-					t.Errorf("the name is read with %v", err)
+				if _, err := s.Get(ctx, RepoIDKey); err != nil || d.disks.Loss().ID == "" || len(d.disks.Corrupt()) > 0 {
+					t.Errorf("the ID is read with %v, the loss is %+v, and %d blocks are corrupt", err, d.disks.Loss(), len(d.disks.Corrupt()))
 				}
 			}
-			if want == 0 { // a new ID clears the missing packs
-				if err := s.Put(ctx, RepoIDKey, name); err != nil {
-					t.Fatal(err)
-				}
-				reopen()
-				if _, err := s.Get(ctx, RepoIDKey); err != nil {
-					t.Errorf("it has lost its name again: %v", err)
-				}
+			disks := reopen().disks
+			disks.Searched(disks.Loss())
+			if must(t, disks.Reconcile(ctx)); reopen().disks.Loss().Open() {
+				t.Error("the loss is reported again after its search")
 			}
 			movePacks(t, fs, "/away", dbPath+packsSuffix)
 			if d := reopen(); len(d.List()) > 0 {
@@ -88,6 +81,18 @@ func TestLostPacks(t *testing.T) {
 			}
 		})
 	}
+}
+
+// countLost returns the number of blocks in missing or truncated packs.
+func (s *hybridStore) countLost(ctx context.Context) (int, error) {
+	packs := s.packs.Load()
+	if packs == nil {
+		return 0, nil
+	}
+	checked := packs.CheckFiles(ctx)
+	missing, found := packs.FindMissing()
+	lost, err := missing.Blocks(ctx, maxCorruptBlocks)
+	return len(lost), errors.Join(checked, found, err)
 }
 
 // movePacks moves only the pack files of a directory.

@@ -127,7 +127,7 @@ func (o *outage) verify(after vfs.FS) error {
 			}
 		}
 	}
-	if lost, err := s.countOtherRecords(ctx, nil); err != nil || lost > 0 {
+	if lost, err := s.countLost(ctx); err != nil || lost > 0 {
 		return fmt.Errorf("%d blocks are said to have been in packs that are away, %v", lost, err)
 	}
 	key, value := blockOf("written afterwards", largeBlockSize)

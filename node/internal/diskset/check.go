@@ -87,10 +87,12 @@ func (d *disk) due() bool {
 
 // replaceVolume gives a disk a new volume, which is not open yet. The caller holds mu.
 func (s *Set) replaceVolume(d *disk) *Volume {
+	v := s.newVolume(d.Path)
 	if d.volume != nil {
 		d.fault = d.volume.cause.Load()
+		v.stalledAt.Store(d.volume.stalledAt.Load())
 	}
-	d.volume, d.retryAt = s.newVolume(d.Path), time.Time{}
+	d.volume, d.retryAt = v, time.Time{}
 	return d.volume
 }
 
@@ -115,6 +117,7 @@ func (s *Set) open(d *disk, v *Volume, may claim) {
 		v.fence(faultOf(err))
 		return
 	}
+	v.stalledAt.Store(nil)
 	v.ready.Store(true)
 	signal(s.changed)
 	signal(s.retiring)

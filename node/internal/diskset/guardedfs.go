@@ -59,11 +59,6 @@ func (g guardedFS) Remove(name string) error {
 	return g.v.afterWrite(g.v.Do(func() error { return g.FS.Remove(name) }))
 }
 
-func (g guardedFS) List(dir string) ([]string, error) {
-	names, err := call(g.v, func() ([]string, error) { return g.FS.List(dir) })
-	return names, g.v.afterRead(err)
-}
-
 func (g guardedFS) Stat(name string) (vfs.FileInfo, error) {
 	info, err := call(g.v, func() (vfs.FileInfo, error) { return g.FS.Stat(name) })
 	return info, g.v.afterRead(err)

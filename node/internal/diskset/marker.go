@@ -102,7 +102,11 @@ func (v *Volume) identify(repository string, may claim) error {
 		return errUnmounted
 	case errors.Is(err, os.ErrNotExist):
 		m = marker{Repository: repository, Disk: rand.Text()}
-		err = v.Do(func() error { return v.writeMarker(m, may) })
+		deadline := Deadline
+		if may == claimPacks {
+			deadline = listDeadline
+		}
+		_, err = callWithin(v, deadline, func() (struct{}, error) { return struct{}{}, v.writeMarker(m, may) })
 	case err == nil && m.Repository != repository:
 		return faultf(api.DiskRefused, "it belongs to another peer's repository (%q); mount the right disk or, if that peer is "+
 			"gone for good, remove the file %s and run 'cluster-ctl disks use'", m.Repository, MarkerFile)

@@ -22,7 +22,6 @@ type Set struct {
 	own        *disk  // the repository's own directory
 
 	losses   atomic.Uint64
-	lostAt   atomic.Pointer[time.Time]
 	changed  chan struct{} // capacity 1
 	retiring chan struct{} // capacity 1
 	checks   sync.WaitGroup
@@ -85,14 +84,14 @@ func (s *Set) Len() int {
 	return len(s.disks)
 }
 
-// Losses returns a number that grows whenever a disk with blocks is fenced. A block that was written
+// Losses returns a number that grows whenever a disk or a pack is lost. A block that was written
 // or found while it had one value is still present if it has the same.
 func (s *Set) Losses() uint64 { return s.losses.Load() }
 
-// LostWithin reports whether a disk with blocks was fenced in the last period.
-func (s *Set) LostWithin(period time.Duration) bool {
-	at := s.lostAt.Load()
-	return at != nil && time.Since(*at) < period
+// NoteLostBlocks advances Losses and signals Changed, for blocks that are gone from a disk in use.
+func (s *Set) NoteLostBlocks() {
+	s.losses.Add(1)
+	signal(s.changed)
 }
 
 // Absent returns the paths of the disks that may hold blocks but are not in use. Retired disks do not count.

@@ -1,6 +1,8 @@
 package diskset
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +20,9 @@ import (
 const (
 	// Deadline is how long one call to a disk may take before the disk is fenced.
 	Deadline = 15 * time.Second
+	// listDeadline replaces Deadline for listing a directory, which takes thousands of seeks if it is large
+	// and not cached. The regular checks still fence a disk that hangs meanwhile.
+	listDeadline = 10 * time.Minute
 	// deadlineGrace is the last part of Deadline. It is timed separately, so that a process that was
 	// suspended does not fence its disks when it resumes.
 	deadlineGrace = time.Second
@@ -43,8 +48,9 @@ type Volume struct {
 
 	fenceOnce sync.Once
 	fenced    chan struct{}
-	cause     atomic.Pointer[fault] // set when fenced
-	running   atomic.Int64          // calls that have not returned from the disk
+	cause     atomic.Pointer[fault]     // set when fenced
+	stalledAt atomic.Pointer[time.Time] // when the disk first missed a deadline since it was in use; see InGrace
+	running   atomic.Int64              // calls that have not returned from the disk
 
 	attached   atomic.Bool           // the pack store may have its blocks
 	ready      atomic.Bool           // its packs are indexed
@@ -75,6 +81,9 @@ func (v *Volume) Err() error {
 	return nil
 }
 
+// Ready reports whether the volume has finished opening. No pack is created on it before.
+func (v *Volume) Ready() bool { return v.ready.Load() }
+
 // Writable reports whether the volume's packs are all indexed and can be removed.
 func (v *Volume) Writable() bool { return v.ready.Load() && !v.Fenced() && v.readOnly.Load() == nil }
 
@@ -89,7 +98,6 @@ func (v *Volume) fence(cause *fault) {
 			v.cause.Store(cause)
 			return
 		}
-		v.set.lostAt.Store(new(time.Now()))
 		// Increment the counter before and after the state changes, as a seqlock does, so that a reader that
 		// overlaps the change reads two different values.
 		v.set.losses.Add(1)
@@ -105,8 +113,31 @@ func (v *Volume) Do(op func() error) error {
 	return err
 }
 
-// call runs op in a goroutine of its own, because a system call on a hung disk cannot be interrupted.
-func call[T any](v *Volume, op func() (T, error)) (none T, _ error) {
+// List returns the names in the volume's directory, and fences the volume if it cannot be listed. The listing
+// is abandoned when ctx ends.
+func (v *Volume) List(ctx context.Context) ([]string, error) {
+	var names []string
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		names, err = callWithin(v, listDeadline, func() ([]string, error) { return v.raw.List(v.Dir) })
+		if v.Verify() == nil && err != nil && !v.own && !isProcessLimit(err) { // a bare mount point lists as empty
+			v.fence(faultOf(err))
+		}
+		done <- cmp.Or(v.Err(), err)
+	}()
+	select {
+	case err := <-done:
+		return names, err
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+func call[T any](v *Volume, op func() (T, error)) (T, error) { return callWithin(v, Deadline, op) }
+
+// callWithin runs op in a goroutine of its own, because a system call on a hung disk cannot be interrupted.
+func callWithin[T any](v *Volume, deadline time.Duration, op func() (T, error)) (none T, _ error) {
 	if v.own {
 		return op()
 	}
@@ -122,7 +153,7 @@ func call[T any](v *Volume, op func() (T, error)) (none T, _ error) {
 		v.running.Add(-1)
 		done <- err
 	}()
-	timer := time.NewTimer(Deadline - deadlineGrace)
+	timer := time.NewTimer(deadline - deadlineGrace)
 	defer timer.Stop()
 	for late := false; ; late = true {
 		select {
@@ -133,7 +164,8 @@ func call[T any](v *Volume, op func() (T, error)) (none T, _ error) {
 		case <-timer.C:
 		}
 		if late {
-			v.fence(faultf(api.DiskFailed, "it did not respond within %s", Deadline))
+			v.stalledAt.CompareAndSwap(nil, new(time.Now()))
+			v.fence(faultf(api.DiskFailed, "it did not respond within %s", deadline))
 		}
 		timer.Reset(deadlineGrace)
 	}

@@ -88,6 +88,10 @@ func (s *Store) compact(ctx context.Context, packs []tally, seen lossState) erro
 func (s *Store) lockCompaction(ctx context.Context) (unlock func(), err error) {
 	select {
 	case s.compactLock <- struct{}{}:
+		if err := s.checkFiles(ctx); err != nil { // compaction needs the true sizes, and the files that a crash has left
+			<-s.compactLock
+			return nil, err
+		}
 		return func() { <-s.compactLock }, nil
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)

@@ -2,158 +2,120 @@ package pack
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
-	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 	ds "github.com/ipfs/go-datastore"
 )
 
-// filePrefix starts the keys that list the files the index may refer to. The value is the length
-// that the index needs, or empty if an earlier release wrote it. This detects a missing or
-// truncated file without a scan of the index. Older releases ignore these keys, which sort after
-// all that they read.
-const filePrefix = IndexPrefix + ":"
-
-func fileKey(number uint64) []byte { return binary.BigEndian.AppendUint64([]byte(filePrefix), number) }
-
-func encodeLength(length int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(length)) }
-
-// absent is the length recorded in Missing for a pack file that does not exist.
-const absent = -1
-
 // Missing is the set of files that may have lacked indexed blocks at one moment: those
-// that are absent, truncated, or have no recorded length.
+// that are absent, truncated, or have no recorded length. It is immutable.
 type Missing struct {
-	store   *Store
-	mu      sync.Mutex
-	files   map[uint64]int64 // their actual lengths, until Forget
-	dropped []ds.Key         // see Store.dropped
+	Losses uint64 // diskset.Set.Losses before that moment
+	ID     string // equal for two sets with the same absent and truncated files
+
+	store *Store
+	files map[uint64]int64 // their actual lengths
 }
 
-// FindMissing returns the packs that are missing now, such as those of a fenced disk.
+// FindMissing returns the packs that are known to be missing, such as those of a fenced disk. It reads only
+// the catalog, and does not block writers.
 func (s *Store) FindMissing() (*Missing, error) {
-	m, err := s.compareFiles()
-	if err != nil {
-		return nil, err
+	m := &Missing{Losses: s.disks.Losses(), store: s, files: map[uint64]int64{}}
+	s.dropFenced()
+	var failed error
+	hash := sha256.New()
+	err := s.eachFile(filePrefix, func(number uint64, value []byte) {
+		size, length := s.sizeOfFile(number), decodeLength(value)
+		if size == asRecorded || length != unknown && size >= length || failed != nil {
+			return
+		}
+		var listed bool
+		if listed, failed = s.hasKey(fileKey(number)); !listed { // compaction has removed it meanwhile
+			return
+		}
+		if m.files[number] = size; size == absent || length != unknown {
+			hash.Write(binary.AppendVarint(fileKey(number), size))
+		}
+	})
+	m.ID = hex.EncodeToString(hash.Sum(nil)[:16])
+	return m, errors.Join(err, failed)
+}
+
+// sizeOfFile returns the size of a sealed pack, asRecorded for an open one, or absent.
+func (s *Store) sizeOfFile(number uint64) int64 {
+	if !s.exists(number) {
+		return absent
 	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if f, sealed := s.sealed[number]; sealed {
+		return f.size
+	}
+	return asRecorded
+}
+
+// TakeDropped returns the unsynced blocks that were lost with their disk since its last call.
+func (s *Store) TakeDropped() (blocks []ds.Key) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m.dropped, s.dropped = s.dropped, nil
-	return m, nil
+	blocks, s.dropped = s.dropped, nil
+	return blocks
 }
 
-// compareFiles calls findMissing for the store's files.
-func (s *Store) compareFiles() (*Missing, error) {
-	s.dropFenced()
-	s.locationMu.Lock() // so that no file is indexed meanwhile
-	defer s.locationMu.Unlock()
-	onDisk, open := map[uint64]int64{}, map[uint64]bool{}
-	s.mu.RLock()
-	for number, f := range s.sealed {
-		onDisk[number] = f.size
+// InMissingPack is IsLost, but is also true for a block beyond the end of a truncated file.
+func (s *Store) InMissingPack(key ds.Key) (bool, error) {
+	if at, err := s.findIndexed(key); err == nil {
+		return s.truncated(at), nil
 	}
-	for _, f := range s.unsynced {
-		open[f.number] = true
-	}
-	s.mu.RUnlock()
-	m, err := s.findMissing(onDisk)
-	if err == nil {
-		maps.DeleteFunc(m.files, func(number uint64, _ int64) bool { return open[number] })
-	}
-	return m, err
+	return s.IsLost(key)
 }
 
-// findMissing compares the pack files on disk with the lengths recorded under filePrefix. It adds a
-// key for each file that has none, because an earlier release wrote it or it was absent before.
-func (s *Store) findMissing(onDisk map[uint64]int64) (*Missing, error) {
-	m := &Missing{store: s, files: maps.Clone(onDisk)}
-	iter, err := s.index.NewIter(&pebble.IterOptions{LowerBound: []byte(filePrefix), UpperBound: []byte(IndexPrefix + ";")})
-	if err != nil {
-		return nil, fmt.Errorf("list packs in the index: %w", err)
-	}
-	unknown, longer := maps.Clone(onDisk), map[uint64]int64{}
-	for ok := iter.First(); ok; ok = iter.Next() {
-		key, value := iter.Key()[len(filePrefix):], iter.Value()
-		if len(key) != 8 {
-			continue
-		}
-		number := binary.BigEndian.Uint64(key)
-		delete(unknown, number)
-		length, exists := onDisk[number]
-		switch {
-		case !exists:
-			m.files[number] = absent
-		case len(value) == 8 && uint64(length) >= binary.BigEndian.Uint64(value):
-			delete(m.files, number)
-			if uint64(length) > binary.BigEndian.Uint64(value) { // longer than recorded: it may have been restored
-				longer[number] = length
-			}
-		}
-	}
-	if err := iter.Close(); err != nil {
-		return nil, fmt.Errorf("list packs in the index: %w", err)
-	}
-	if len(unknown)+len(longer) == 0 {
-		return m, nil
-	}
-	batch := s.index.NewBatch()
-	defer batch.Close()
-	for number := range unknown {
-		err = errors.Join(err, batch.Set(fileKey(number), nil, nil))
-	}
-	for number, length := range longer {
-		err = errors.Join(err, batch.Set(fileKey(number), encodeLength(length), nil))
-	}
-	if err = errors.Join(err, batch.Commit(pebble.NoSync)); err != nil {
-		return nil, fmt.Errorf("add packs to the index: %w", err)
-	}
-	return m, nil
-}
+// Len returns the number of files.
+func (m *Missing) Len() int { return len(m.files) }
 
 // Blocks returns up to limit blocks that were lost with absent or truncated packs. It scans
-// the index only if there may be such packs.
+// the index only if there may be such packs, and only until it has that many.
 func (m *Missing) Blocks(ctx context.Context, limit int) (blocks []ds.Key, err error) {
-	m.mu.Lock()
-	lengths := maps.Clone(m.files)
-	blocks = append(blocks, m.dropped[:min(len(m.dropped), limit)]...)
-	m.mu.Unlock()
-	if len(lengths) == 0 || len(blocks) == limit {
-		return blocks, nil
+	if len(m.files) == 0 {
+		return nil, nil
 	}
 	err = m.store.scanIndex(ctx, func(key ds.Key, at location) bool {
-		if length, suspect := lengths[at.file]; suspect && at.end() > length {
+		if length, suspect := m.files[at.file]; suspect && at.end() > length {
 			blocks = append(blocks, key)
 		}
-		return len(blocks) < limit
+		return len(blocks) < limit && ctx.Err() == nil
 	})
-	return blocks, err
+	return blocks, errors.Join(err, ctx.Err())
 }
 
-// Forget stops reporting these packs as missing. Call it once the result of Blocks is recorded. The
-// blocks are not reported again, even after a restart, unless the files are restored and lost again.
-func (m *Missing) Forget() error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.dropped = nil; len(m.files) == 0 {
-		return nil
-	}
-	batch := m.store.index.NewBatch()
+// Forget stops reporting these packs as missing. Call it once the pins that need their blocks are known. They
+// are not reported again, even after a restart, unless the files are restored and lost again. It does
+// nothing if more was lost since FindMissing.
+func (m *Missing) Forget() (err error) {
+	s := m.store
+	s.catalogMu.Lock()
+	defer s.catalogMu.Unlock()
+	batch := s.index.NewBatch()
 	defer batch.Close()
-	var err error
 	for number, length := range m.files {
-		if length == absent {
+		switch {
+		case s.sizeOfFile(number) != length: // it has returned
+		case length == absent:
 			err = errors.Join(err, batch.Delete(fileKey(number), nil))
-		} else {
+		default:
 			err = errors.Join(err, batch.Set(fileKey(number), encodeLength(length), nil))
 		}
+	}
+	if s.disks.Losses() != m.Losses {
+		return nil
 	}
 	if err = errors.Join(err, batch.Commit(pebble.NoSync)); err != nil {
 		return fmt.Errorf("record missing or truncated packs in the index: %w", err)
 	}
-	clear(m.files)
 	return nil
 }

@@ -10,10 +10,19 @@ import (
 	ds "github.com/ipfs/go-datastore"
 )
 
+func missing(t *testing.T, s *Store) *Missing {
+	t.Helper()
+	m, err := s.FindMissing()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
 // expectMissing fails unless exactly these blocks are reported missing.
 func expectMissing(t *testing.T, s *Store, want []ds.Key) {
 	t.Helper()
-	got, err := s.Missing.Blocks(t.Context(), 1000)
+	got, err := missing(t, s).Blocks(t.Context(), 1000)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,13 +56,13 @@ func TestTruncated(t *testing.T) {
 		rewrite(t, fs, pathOn(s.disks.Own(), at.file), func(data []byte) []byte { return data[:len(data)-1] })
 		s = open(t, fs)
 		expectMissing(t, s, []ds.Key{last})
-		if err := s.Missing.Forget(); err != nil {
+		if err := missing(t, s).Forget(); err != nil {
 			t.Fatal(err)
 		}
 		shut(t, s)
 		s = open(t, fs)
-		if _, err := s.Size(last); !errors.Is(err, ds.ErrNotFound) || len(s.Missing.files) > 0 {
-			t.Errorf("the block's size is read with %v, and %d files need a scan", err, len(s.Missing.files))
+		if _, err := s.Size(last); !errors.Is(err, ds.ErrNotFound) || len(missing(t, s).files) > 0 {
+			t.Errorf("the block's size is read with %v, and %d files need a scan", err, len(missing(t, s).files))
 		}
 		shut(t, s)
 	}
@@ -95,8 +104,8 @@ func TestMissing(t *testing.T) {
 		}
 	}
 	reopen()
-	if len(s.Missing.files) > 0 {
-		t.Errorf("%d files are missed that nothing needs", len(s.Missing.files))
+	if len(missing(t, s).files) > 0 {
+		t.Errorf("%d files are missed that nothing needs", len(missing(t, s).files))
 	}
 	// An earlier release wrote no file keys.
 	if err := s.index.DeleteRange([]byte(filePrefix), []byte(IndexPrefix+";"), pebble.Sync); err != nil {
@@ -108,10 +117,10 @@ func TestMissing(t *testing.T) {
 		reopen()
 		expectMissing(t, s, lost)
 	}
-	if some, err := s.Missing.Blocks(t.Context(), 2); err != nil || len(some) != 2 {
+	if some, err := missing(t, s).Blocks(t.Context(), 2); err != nil || len(some) != 2 {
 		t.Errorf("of two blocks at most there are %d, %v", len(some), err)
 	}
-	if err := s.Missing.Forget(); err != nil {
+	if err := missing(t, s).Forget(); err != nil {
 		t.Fatal(err)
 	}
 	expectMissing(t, s, nil)

@@ -37,8 +37,8 @@ const (
 type Store struct {
 	disks     *diskset.Set
 	index     *pebble.DB
-	fileBytes int64    // size at which a pack is finished; see FileBytes
-	Missing   *Missing // files that were missing or truncated at Open
+	fileBytes int64 // size at which a pack is finished; see FileBytes
+	attached
 
 	appendMu  sync.Mutex // held while writing to an active file
 	appenders [maxAppenders]appender
@@ -54,7 +54,7 @@ type Store struct {
 	unsynced []*file               // open files, oldest first
 	sealed   map[uint64]sealedFile // finished and synced files
 	volumes  []*diskset.Volume     // those that the files are on; see dropFenced
-	dropped  []ds.Key              // pending blocks that were lost with their disk, until FindMissing
+	dropped  []ds.Key              // pending blocks that were lost with their disk, until TakeDropped
 	unparsed map[uint64]bool       // packs that may hold unindexed blocks; see unparsedPrefix
 
 	syncLock chan struct{} // held while syncing; a channel so that waiting can be cancelled
@@ -92,27 +92,12 @@ func indexKey(block ds.Key) []byte { return append([]byte(IndexPrefix), block.St
 // store is closed. index is the database for their index and may hold other data. A pack is finished
 // at fileBytes. If the database has no complete index, Open rebuilds it by scanning all packs. A
 // disk that does not open is no error: its packs are Missing, and are added if it opens later.
+// Open otherwise trusts the catalog; see CheckFiles.
 func Open(disks *diskset.Set, index *pebble.DB, fileBytes int64) (*Store, error) {
 	s := &Store{disks: disks, index: index, fileBytes: fileBytes,
 		pending: map[ds.Key]location{}, sealed: map[uint64]sealedFile{}, unparsed: map[uint64]bool{},
 		syncLock: make(chan struct{}, 1), compactLock: make(chan struct{}, 1)}
-	own, err := s.addPacks(disks.Own())
-	if err != nil {
-		return nil, err
-	}
-	built, err := s.hasKey([]byte(IndexPrefix))
-	if err == nil && !built {
-		err = s.rebuildIndex(own)
-	}
-	if err == nil {
-		err = s.loadUnparsed()
-	}
-	if err != nil {
-		return nil, err
-	}
-	disks.Start(s.attach)
-	if s.Missing, err = s.FindMissing(); err != nil {
-		disks.Close()
+	if err := s.attachAll(); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -191,7 +176,7 @@ func (s *Store) HasEntry(key ds.Key) bool {
 // IndexScans returns how often the entire index was read since Open.
 func (s *Store) IndexScans() int64 { return s.indexScans.Load() }
 
-// truncated reports whether the file was too short for the block when the store was opened.
+// truncated reports whether the file is known to be too short for the block.
 func (s *Store) truncated(at location) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -45,6 +45,9 @@ func open(t *testing.T, fs vfs.FS) *Store {
 		t.Fatal(err)
 	}
 	s, err := Open(disks, index, testFile)
+	if err == nil {
+		err = s.CheckFiles(t.Context())
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

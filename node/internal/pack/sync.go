@@ -131,7 +131,7 @@ func (s *Store) commitIndex(blocks map[ds.Key]location, ended map[*file]bool) er
 		if f.indexed && needed[f.number] == 0 { // no new blocks, so keep the recorded length; a nonzero length is always larger than the recorded one
 			continue
 		}
-		if err := batch.Set(fileKey(f.number), encodeLength(needed[f.number]), nil); err != nil {
+		if err := recordFile(batch, f, needed[f.number]); err != nil {
 			return fmt.Errorf("write pack index: %w", err)
 		}
 	}

@@ -1,73 +1,127 @@
 package pack
 
 import (
-	"errors"
+	"context"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
+	"sync"
+	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	ds "github.com/ipfs/go-datastore"
 
 	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
-// attach makes the packs of a disk readable, at Open or while the store is in use.
-func (s *Store) attach(v *diskset.Volume) error {
-	s.dropFenced() // its earlier volume may have the same packs
-	numbers, err := s.addPacks(v)
+// attached is the part of Store that keeps the catalog, the disks and Store.sealed consistent.
+type attached struct {
+	catalogMu sync.Mutex              // held while packs are added from the catalog or forgotten; precedes Store.mu
+	atOpen    atomic.Pointer[catalog] // shared by the disks that Open attaches; nil afterwards
+	// unchecked has, by disk ID, the volume that awaits CheckFiles, or nil once that is done. Store.mu guards it.
+	unchecked map[string]*diskset.Volume
+}
+
+// attachAll makes the packs of the repository and of all working disks readable.
+func (s *Store) attachAll() error {
+	s.unchecked = map[string]*diskset.Volume{}
+	c, err := s.readCatalog()
 	if err != nil {
 		return err
 	}
-	key := []byte(diskPrefix + v.ID)
-	indexed, err := s.hasKey(key)
-	if err == nil && !indexed {
-		err = s.indexFiles(v, numbers, key)
+	s.atOpen.Store(c)
+	defer s.atOpen.Store(nil)
+	if err = s.dropStalePlaces(c); err == nil {
+		err = s.attachWith(s.disks.Own(), []byte(IndexPrefix), s.rebuildIndex)
 	}
 	if err == nil {
-		_, err = s.compareFiles() // lists them in the index again, so that a second loss is noticed
+		err = s.loadUnparsed()
+	}
+	if err == nil {
+		s.disks.Start(s.attach)
 	}
 	return err
 }
 
-// addPacks adds the packs of a volume to the store and returns their numbers. It leaves out copies of
-// packs that another volume has.
-func (s *Store) addPacks(v *diskset.Volume) ([]uint64, error) {
-	names, err := v.FS.List(v.Dir)
+// attach makes the packs of a disk readable, at Open or while the store is in use.
+func (s *Store) attach(v *diskset.Volume) error {
+	s.dropFenced() // its earlier volume may have the same packs
+	key := []byte(diskPrefix + v.ID)
+	return s.attachWith(v, key, func(numbers []uint64) error { return s.indexFiles(v, numbers, key) })
+}
+
+// attachWith adds the packs of a volume, and passes them to index unless the key indexed exists. It
+// accesses the disk only for what the catalog cannot tell.
+func (s *Store) attachWith(v *diskset.Volume, indexed []byte, index func([]uint64) error) error {
+	ctx := context.Background() // closing the store fences the disk
+	isIndexed, err := s.hasKey(indexed)
 	if err != nil {
-		return nil, fmt.Errorf("list packs: %w", err)
+		return err
 	}
-	found, bytes := map[uint64]sealedFile{}, int64(0)
-	for _, name := range names {
-		number, ok := numberOf(name)
-		if !ok || s.exists(number) {
-			continue
-		}
-		info, err := v.FS.Stat(pathOn(v, number))
-		if err != nil {
-			return nil, fmt.Errorf("stat pack: %w", err)
-		}
-		found[number], bytes = sealedFile{v, info.Size()}, bytes+info.Size()
+	c, err := s.addCatalogued(v)
+	if err != nil {
+		return err
 	}
-	v.Bytes.Store(bytes)
+	// The packs of a disk that was away for long are forgotten. Open leaves them to CheckFiles.
+	examine := !isIndexed || len(c.byDisk[v.ID]) == 0 && s.atOpen.Load() == nil
+	if examine {
+		var listed []uint64
+		if listed, err = s.dropUnlisted(ctx, v); err == nil {
+			err = s.statFiles(ctx, v, listed)
+		}
+	} else if len(c.unplaced) > 0 {
+		err = s.addUnplaced(ctx, v, c.unplaced)
+	}
+	if err == nil && !isIndexed {
+		err = index(s.sealedOn(v))
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.Copy(s.sealed, found)
+	if pending, known := s.unchecked[v.ID]; pending != nil || !known || !v.InGrace() { // a stall changes no file
+		s.unchecked[v.ID] = v
+	}
+	return err
+}
+
+// addCatalogued adds a volume to the store, with the packs that the catalog has on it.
+func (s *Store) addCatalogued(v *diskset.Volume) (c *catalog, err error) {
+	s.catalogMu.Lock()
+	defer s.catalogMu.Unlock()
+	if c = s.atOpen.Load(); c == nil {
+		if c, err = s.readCatalog(); err != nil {
+			return nil, err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var bytes int64
+	for _, f := range c.byDisk[v.ID] {
+		if on := s.sealed[f.number].on; on == nil || on.Fenced() {
+			s.sealed[f.number], bytes = sealedFile{v, f.size}, bytes+f.size
+		}
+	}
+	v.Bytes.Store(bytes)
 	s.volumes = append(s.volumes, v)
-	return slices.Collect(maps.Keys(found)), nil
+	return c, nil
+}
+
+// addUnplaced adds the packs that an earlier release has written to a volume, and records their place.
+func (s *Store) addUnplaced(ctx context.Context, v *diskset.Volume, lengths map[uint64]int64) error {
+	listed, err := listPacks(ctx, v)
+	for i := 0; i < len(listed) && err == nil; i++ {
+		if length, unplaced := lengths[listed[i]]; length == unknown {
+			err = s.statFiles(ctx, v, listed[i:i+1])
+		} else if unplaced {
+			err = s.setSize(v, listed[i], length)
+		}
+	}
+	return err
 }
 
 func (s *Store) hasKey(key []byte) (bool, error) {
-	_, closer, err := s.index.Get(key)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("read pack index: %w", err)
-	}
-	return true, closer.Close()
+	_, found, err := s.readKey(key)
+	return found, err
 }
 
 // volumeOf returns the volume that has a pack, or nil if there is none or it is fenced.

@@ -67,20 +67,25 @@ func (s *Scrubber) allRepaired() bool { return len(s.node.Damaged()) == 0 }
 // most pins are a single block.
 func (s *Scrubber) checkCorruptRoots(ctx context.Context) error {
 	for _, c := range s.node.Damaged() {
-		pins := []cid.Cid{cid.NewCidV1(cid.Raw, c.Hash()), cid.NewCidV1(cid.DagProtobuf, c.Hash()), cid.NewCidV1(cid.DagCBOR, c.Hash())}
-		if p := c.Prefix(); p.MhType == 0x12 && p.MhLength == 32 { // sha2-256, the only hash of CIDv0
-			pins = append(pins, cid.NewCidV0(c.Hash()))
-		}
-		if !slices.Contains(pins, c) {
-			pins = append(pins, c) // a less common codec
-		}
-		for _, pin := range pins {
+		for _, pin := range rootsWith(c) {
 			if _, _, err := s.check(ctx, pin.KeyString(), 0, nil); err != nil || ctx.Err() != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// rootsWith returns the CIDs under which a block is commonly pinned.
+func rootsWith(c cid.Cid) []cid.Cid {
+	pins := []cid.Cid{cid.NewCidV1(cid.Raw, c.Hash()), cid.NewCidV1(cid.DagProtobuf, c.Hash()), cid.NewCidV1(cid.DagCBOR, c.Hash())}
+	if p := c.Prefix(); p.MhType == 0x12 && p.MhLength == 32 { // sha2-256, the only hash of CIDv0
+		pins = append(pins, cid.NewCidV0(c.Hash()))
+	}
+	if !slices.Contains(pins, c) {
+		pins = append(pins, c) // a less common codec
+	}
+	return pins
 }
 
 // eachPinWhileCorrupt calls visit for every pinned record, stopping early once no block is corrupt.

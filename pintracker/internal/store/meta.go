@@ -13,6 +13,7 @@ type MetaKey string
 // The metadata keys.
 const (
 	MetaRepoID     MetaKey = "mrepository"
+	MetaLossSearch MetaKey = "mloss"
 	MetaScrub      MetaKey = "mwalk"
 	MetaOrphanScan MetaKey = "mstrays" // ID of the repository that was scanned for orphan pins
 )

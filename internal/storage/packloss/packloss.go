@@ -1,0 +1,65 @@
+package packloss
+
+import (
+	"context"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// State describes the loss whose pins are not all known yet. It is zero if there is none.
+type State struct {
+	// Epoch changes whenever more blocks may be absent. A pin that had all its blocks in an epoch keeps
+	// them until that ends. It is valid only within one process.
+	Epoch uint64
+	// ID names the set of missing packs, also across restarts. It is empty while a search would be
+	// premature, because a stalled disk may still return or the packs have yet to be compared.
+	ID string
+}
+
+// Open reports whether a pin that is recorded as pinned may lack blocks.
+func (s State) Open() bool { return s.Epoch != 0 }
+
+// Pace receives the number of blocks looked up since its last call, and may block.
+type Pace = func(ctx context.Context, blocks int) error
+
+// Source is a node that can lose packs.
+type Source interface {
+	// Loss returns the current state without disk access.
+	Loss() State
+	// LossChanged receives when a state gets its ID, or ends without a search. It is for one receiver.
+	LossChanged() <-chan struct{}
+	// Complete reports whether all blocks of a pin are stored. It reads only those that have links, and
+	// records nothing about absent ones. pace may be nil.
+	Complete(ctx context.Context, root cid.Cid, mode api.PinMode, pace Pace) (bool, error)
+	// Sync makes the blocks that Complete has found durable, unless the epoch ends meanwhile.
+	Sync(context.Context) error
+	// Repaired reports whether every block of the loss is known to be stored again or unneeded.
+	Repaired() bool
+	// Searched ends a state, if it is still the current one. All incomplete pins must be durably queued.
+	Searched(State)
+	// Corrupt returns those of the node's damaged blocks that were not lost with a pack.
+	Corrupt() []cid.Cid
+}
+
+type contextKey struct{}
+
+// Ask returns a context for a node's RepoID, which sets *into if the node is a Source. Unlike an optional
+// method, the question passes through the node's wrappers.
+func Ask(ctx context.Context, into *Source) context.Context {
+	return context.WithValue(ctx, contextKey{}, into)
+}
+
+// Offer answers Ask, if ctx comes from it.
+func Offer(ctx context.Context, source Source) {
+	if into, asked := ctx.Value(contextKey{}).(*Source); asked {
+		*into = source
+	}
+}
+
+// AlertSubject is the subject of the alert api.AlertPinsLost while a peer's State is open.
+const AlertSubject = "search"
+
+// IsAlert reports whether a condition says that a peer's list of unfinished pins may be incomplete.
+func IsAlert(c api.Condition) bool { return c.Name == api.AlertPinsLost && c.Subject == AlertSubject }

@@ -1,0 +1,87 @@
+package pintracker
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
+	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
+)
+
+// confirmTime is how long a page of statuses waits for the blocks of its pins to be looked up after a loss.
+const confirmTime = 250 * time.Millisecond
+
+var errUnconfirmed = api.Errorf(api.CodeNotFound, "a disk or a pack file of this peer is missing, and the pin may have blocks there").
+	Because(api.ReasonIncomplete)
+
+// previewConfirmed is reconciler.preview, but shows a pin as queued if it may have blocks in missing packs. Other
+// peers drop their copies on the strength of these statuses (INV-PINNED, INV-DISK).
+func (t *Tracker) previewConfirmed(cids []cid.Cid) ([]store.Entry, error) {
+	loss := t.repoCheck.lossSearch.View()
+	page, err := t.reconciler.preview(cids)
+	if err != nil || !loss.Open() {
+		return page, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), confirmTime)
+	defer cancel()
+	for i, e := range page {
+		root, err := keyToCID(e.Cid)
+		if err != nil {
+			return nil, err
+		}
+		if mode := heldMode(e.Rec); mode != "" && !loss.Confirms(ctx, root, mode) {
+			page[i].Rec = record.Lost(e.Rec, errUnconfirmed, e.Rec.Since)
+		}
+	}
+	return page, nil
+}
+
+// lossConditions returns an alert while pins with lost blocks may be missing from the list of unfinished pins.
+func (t *Tracker) lossConditions() []api.Condition {
+	if !t.repoCheck.lossSearch.View().Open() {
+		return nil
+	}
+	return alerts.Raise(api.Condition{Name: api.AlertPinsLost, Subject: packloss.AlertSubject,
+		Detail: "a disk or a pack file is missing, and the pins that need its blocks have not all been found yet",
+		Remedy: "Wait; each is repaired as it is found. A disk that has stalled first gets time to return. See 'cluster-ctl disks ls'."})
+}
+
+// lossRecords implements scrub.LossRecords.
+type lossRecords struct{ pinnedRecords }
+
+// Lookup returns what the record claims to be stored, whatever the pinset says.
+func (p lossRecords) Lookup(key string) (pin api.Pin, since int64, ok bool, err error) {
+	rec, known, err := p.store.Get(key)
+	if err != nil || !known || heldMode(rec) == "" {
+		return api.Pin{}, 0, false, err
+	}
+	root, err := keyToCID(key)
+	return api.Pin{Cid: api.NewCid(root), PinOptions: api.PinOptions{Mode: heldMode(rec)}}, rec.Since, err == nil, err
+}
+
+// BeginSearch waits for the pins that the node may have pinned before the loss, but that are not recorded as
+// pinned yet. The node fails a later Pin whose fetch preceded the loss.
+func (p lossRecords) BeginSearch(ctx context.Context) error {
+	p.mu.Lock()
+	waiting := maps.Clone(p.ops)
+	for {
+		maps.DeleteFunc(waiting, func(key string, o *op) bool { return p.ops[key] != o || !o.fetched })
+		if p.mu.Unlock(); len(waiting) == 0 || !backoff.Sleep(ctx, pinInterval) {
+			return p.loseQueuedCopies(ctx)
+		}
+		p.mu.Lock()
+	}
+}
+
+func (p lossRecords) Progress() (string, error) { return p.store.Meta(store.MetaLossSearch) }
+
+func (p lossRecords) SetProgress(text string, durable bool) error {
+	return p.store.SetMeta(store.MetaLossSearch, text, durable)
+}
