@@ -26,7 +26,7 @@ func (s DiskState) Usable() bool {
 // Disk describes a directory in which a peer stores blocks. Its sizes are 0 unless it is usable.
 type Disk struct {
 	Path        string    `json:"path"`
-	Repository  bool      `json:"repository"` // the IPFS repository's own directory, beside the database and the small blocks
+	Repository  bool      `json:"repository"` // the IPFS repository's own directory, beside the block database
 	State       DiskState `json:"state"`
 	Detail      string    `json:"detail,omitempty"`       // the cause of the state
 	PackBytes   uint64    `json:"pack_bytes"`             // size of the peer's pack files in it

@@ -184,7 +184,7 @@ func (s *Set) stateOf(d *disk) (_ api.DiskState, detail string) {
 	case d.Retiring != nil:
 		return api.DiskRetiring, ""
 	case d == s.own && s.listed:
-		return api.DiskOK, "holds the database and the small blocks; new packs go to ipfs.disks"
+		return api.DiskOK, "holds the block database; new packs go to ipfs.disks"
 	case d != s.own && !d.Listed:
 		return api.DiskUnlisted, "it is not in ipfs.disks, but was never retired, so its blocks are still read from it"
 	}
