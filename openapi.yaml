@@ -11857,7 +11857,7 @@ components:
         path:
           type: string
         repository:
-          description: the IPFS repository's own directory, beside the database and the small blocks
+          description: the IPFS repository's own directory, beside the block database
           type: boolean
         retire_bytes:
           description: pack_bytes when its retirement began
