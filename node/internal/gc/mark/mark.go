@@ -174,6 +174,7 @@ func (m *Set) queueArrivals() {
 		for kind := range m.missed {
 			r := Root{Cid: cid.NewCidV1(kind.codec, c.Hash()), Wanted: kind.wanted, Levels: kind.levels}
 			if missed, err := m.visits.has(missKey(r)); missed || err != nil { // a needless visit only keeps garbage
+				m.marked.add(blockKey(r.Cid))
 				m.stack = append(m.stack, step{Root: r})
 			}
 		}

@@ -278,3 +278,41 @@ func TestMissingLinksAreNotRemembered(t *testing.T) {
 		t.Errorf("%d reads for one arrival and its link", reads)
 	}
 }
+
+// failsOnce is a file whose first read fails.
+type failsOnce struct {
+	vfs.File
+	failed bool
+}
+
+func (f *failsOnce) ReadAt(into []byte, offset int64) (int, error) {
+	if !f.failed {
+		f.failed = true
+		return 0, errors.New("the disk fails")
+	}
+	return f.File.ReadAt(into, offset)
+}
+
+// After a read error, a block that nothing awaited is visited. A later root must still find it marked. (INV-KEPT)
+func TestNeedlessVisitMarksItsBlock(t *testing.T) {
+	top := blockOf(t, "", blockOf(t, "leaf").Cid())
+	has := storeOf(top)
+	m := scratchOf(0).New(has, nil, has)
+	var missing []Root
+	for i := range 100 {
+		missing = append(missing, Root{Cid: blockOf(t, fmt.Sprint(i)).Cid()})
+	}
+	if err := errors.Join(m.Run(t.Context(), from(missing...)), m.spill(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	visits := m.visits.runs[0]
+	file := &failsOnce{File: visits.file}
+	visits.file, visits.filter = file, nil
+	has.Await(top.Cid()) // as by a false positive
+	if err := errors.Join(m.Run(t.Context(), from()), m.Run(t.Context(), from(Root{Cid: top.Cid()}))); err != nil || !file.failed {
+		t.Fatal(err, file.failed)
+	}
+	if !keeps(t, m, top.Cid()) {
+		t.Error("the root is not marked")
+	}
+}
