@@ -52,6 +52,7 @@ type gcRun struct {
 	held           time.Duration // how long the run has held the lock in all
 	pauseUntil     time.Time     // before which it does not take the lock again
 	caughtUp       time.Time     // when catchUp last ended
+	fellBack       bool          // to gcLongLockAttempt
 }
 
 // unmarkedBlock is a block that GC removes unless a new root leads to it.
@@ -98,7 +99,9 @@ func (g *gcRun) unmarked(ctx context.Context) iter.Seq2[unmarkedBlock, error] {
 		}
 		for c, err := range g.open.blocks(ctx) {
 			if g.total++; err == nil && g.total%between == 0 && g.behind() && time.Since(g.caughtUp) >= gcUpdateInterval {
-				err = g.catchUp(ctx)
+				if err := g.catchUp(ctx); err != nil { // the next marking continues it, and must succeed before any removal
+					g.node.logger.Debug("GC postponed the marking of new pins", "err", err)
+				}
 			}
 			if err != nil {
 				yield(unmarkedBlock{}, err)
@@ -178,11 +181,15 @@ func (g *gcRun) removeSome(ctx context.Context, batch []unmarkedBlock) (rest []u
 
 // lock blocks writers. In a long run they then have as much time as they waited; a short one pauses less.
 func (g *gcRun) lock(ctx context.Context) (unlock func(), err error) {
-	reopen, err := g.node.gcLock.ExcludeBriefly(ctx, gcLockAttempt, gcLongLockAttempt, gcLockTimeout)
+	asked := time.Now()
+	reopen, err := g.node.gcLock.ExcludeBriefly(ctx, &g.fellBack, gcLockAttempt, gcLongLockAttempt, gcLockTimeout)
 	if err != nil {
 		return nil, err
 	}
 	begun := time.Now()
+	if g.fellBack { // new writers have waited during the attempt too
+		begun = begun.Add(-min(begun.Sub(asked), gcLongLockAttempt))
+	}
 	kubo := g.open.core.Blockstore.GCLock(ctx) // MFS and Kubo's commands use Kubo's lock, not gcLock
 	return func() {
 		kubo.Unlock(ctx)

@@ -194,3 +194,62 @@ func TestGCFollowsArrivedBlocks(t *testing.T) {
 		r.expect(old, true)
 	})
 }
+
+// Beside slow writes that always overlap, a run makes its brief attempts at the lock only once.
+func TestGCBesideOverlappingWrites(t *testing.T) {
+	withGCRig(t, func(r *gcRig) {
+		garbage := gendag.File{Seed: 1, Leaves: 1000, LeafBytes: 16}
+		r.start()
+		r.put(garbage)
+		core := r.node.ops.current().core
+		core.Blockstore = slowRemovals{core.Blockstore}
+		ctx, cancel := context.WithCancel(r.Context())
+		var writers sync.WaitGroup
+		defer writers.Wait()
+		defer cancel()
+		writers.Go(func() {
+			for gclock.Sleep(ctx, 70*time.Millisecond) == nil {
+				if release, err := r.node.gcLock.Lease(ctx, "write", 0); err == nil {
+					time.AfterFunc(time.Second, release)
+				}
+			}
+		})
+		time.Sleep(time.Second)
+		begun := time.Now()
+		r.must(r.node.GC(ctx, nil))
+		if r.Logf("10 s of removals took %s", time.Since(begun)); time.Since(begun) > 90*time.Second {
+			r.Fail()
+		}
+		r.expect(garbage, false)
+	})
+}
+
+// The sweep outlasts a failed listing of the pins, but removes nothing before one succeeds. (INV-KEPT)
+func TestGCOutlastsFailedCatchUp(t *testing.T) {
+	for _, recovers := range []bool{true, false} {
+		withGCRig(t, func(r *gcRig) {
+			garbage, late := gendag.File{Seed: 1, Leaves: 1000, LeafBytes: 16}, gendag.File{Seed: 2, Leaves: 200, LeafBytes: 16}
+			var pin api.Pin
+			calls := 0
+			r.config.Wanted = always(func(ctx context.Context, keep func(api.Pin) bool) error {
+				switch calls++; {
+				case calls == 1:
+					return gclock.Sleep(ctx, gcUpdateInterval)
+				case calls == 2:
+					keep(pin)
+				case recovers:
+					return nil
+				}
+				return api.ErrUnavailable
+			})
+			r.start()
+			r.put(garbage)
+			pin = r.put(late)
+			if err := r.node.GC(r.Context(), nil); (err == nil) != recovers {
+				r.Fatalf("the leader returns: %v; GC: %v", recovers, err)
+			}
+			r.expect(garbage, !recovers)
+			r.expect(late, true)
+		})
+	}
+}

@@ -158,9 +158,11 @@ func (g *Lock) Exclude(ctx context.Context, attemptTimeout, limit time.Duration)
 // ExcludeBriefly is Exclude with attempts that block new writers only for brief. Writers that take longer
 // than that and always overlap would starve GC, so after twice long it falls back to attempts of long. Time
 // during which a lease is older than long does not count, because such an attempt would probably fail too.
-func (g *Lock) ExcludeBriefly(ctx context.Context, brief, long, limit time.Duration) (release func(), err error) {
+//
+// It sets *fellBack when it falls back. If that is set already, it makes brief attempts only beside such a lease.
+func (g *Lock) ExcludeBriefly(ctx context.Context, fellBack *bool, brief, long, limit time.Duration) (release func(), err error) {
 	deadline := time.Now().Add(limit)
-	for starved := time.Duration(0); starved < 2*long; {
+	for starved := time.Duration(0); starved < 2*long && (!*fellBack || g.hasLeaseOlderThan(long)); {
 		begun := time.Now()
 		if err := g.awaitLingering(ctx, begun.Add(brief)); err != nil {
 			return nil, err
@@ -180,6 +182,7 @@ func (g *Lock) ExcludeBriefly(ctx context.Context, brief, long, limit time.Durat
 			starved += time.Since(begun)
 		}
 	}
+	*fellBack = true
 	return g.Exclude(ctx, long, time.Until(deadline))
 }
 

@@ -359,7 +359,7 @@ func TestExcludeBriefly(t *testing.T) {
 				})
 				time.Sleep(test.each / 4)
 			}
-			release, err := g.ExcludeBriefly(ctx, brief, patience, limit)
+			release, err := g.ExcludeBriefly(ctx, new(bool), brief, patience, limit)
 			if (err == nil) != test.enters {
 				t.Errorf("%s: %v", name, err)
 			} else if err == nil {
