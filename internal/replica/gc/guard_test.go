@@ -236,7 +236,7 @@ func TestGuardCoversUnpinsDuringGC(t *testing.T) {
 		g.expect(list)
 		g.accept("new", api.StatusPinQueued)
 		g.unpin("old")
-		g.expect(list, "old")
+		g.expect(list, "old", "new")
 		if err := g.pinset.Restore("checkpoint"); err != nil {
 			g.Fatal(err)
 		}

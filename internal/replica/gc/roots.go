@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
-	"maps"
 	"slices"
 	"time"
 
@@ -118,17 +117,18 @@ type Roots struct {
 	began  uint64 // pinset index before the first listing
 	since  uint64 // pinset index before the last listing that ran to its end
 	unpins uint64 // the index up to which that one listed unpinned roots
-	// left has the pins that this peer has given up; 'cluster-ctl recover' can revive them without a pinset change.
-	left map[cid.Cid]bool
+	// left queues the pins that the first listing found given up; 'cluster-ctl recover' can revive them without a pinset change.
+	left []cid.Cid
 }
 
 // NewRoots returns a Roots, which lists the DAGs that one GC run must keep.
-func NewRoots(deps Deps) *Roots { return &Roots{deps: deps, left: map[cid.Cid]bool{}} }
+func NewRoots(deps Deps) *Roots { return &Roots{deps: deps} }
 
 // Each calls keep, until it returns false, with this peer's pins, other peers' pins that may need
 // local blocks, and unpinned DAGs that an incomplete pin may link to. The first call scans the
 // entire pinset and may be slow. Later calls may block writers, so they contact only the leader and list only
 // what changed since the last call that ran to its end, as long as the change feed reaches back that far.
+// They include roots that are not stored here, which the caller must follow if they arrive during the run.
 func (r *Roots) Each(ctx context.Context, keep func(api.Pin) bool) error {
 	if err := checkCurrent(ctx, r.deps.Cluster); err != nil {
 		return err
@@ -137,7 +137,7 @@ func (r *Roots) Each(ctx context.Context, keep func(api.Pin) bool) error {
 		if err := r.deps.Unpins.Prepare(ctx); err != nil {
 			return err
 		}
-		r.began = r.deps.Pinset.Applied()
+		r.began, r.left = r.deps.Pinset.Applied(), nil
 	}
 	applied, more := r.deps.Pinset.Applied(), true
 	keepWhile := func(pin api.Pin) bool {
@@ -146,6 +146,11 @@ func (r *Roots) Each(ctx context.Context, keep func(api.Pin) bool) error {
 	}
 	if err := r.pinned(ctx, keepWhile); err != nil || !more {
 		return err
+	}
+	if r.listed {
+		if err := r.revived(keepWhile); err != nil || !more {
+			return err
+		}
 	}
 	roots, through, err := r.deps.Unpins.Unpinned(r.unpins) // list these last, to include pins that were unpinned during the listing
 	if err != nil {
@@ -183,7 +188,7 @@ func (r *Roots) pinned(ctx context.Context, keep func(api.Pin) bool) error {
 			if first || pin.Revision > r.began {
 				more, err = others.add(ctx, pin)
 			}
-		case failed(pin.Cid.Cid):
+		case failed(pin.Cid.Cid) && (first || pin.Revision <= r.began): // a later one may have its only copy here
 			more, err = r.ownUnlessGivenUp(ctx, pin, others)
 		default:
 			more, err = r.own(pin, keep)
@@ -204,19 +209,47 @@ func (r *Roots) ownUnlessGivenUp(ctx context.Context, pin api.Pin, others *sourc
 		return false, err
 	}
 	if !copies.GaveUp(status) {
-		if more, err = r.own(pin, others.keep); more && err == nil {
-			delete(r.left, pin.Cid.Cid)
-		}
-		return more, err
+		return r.own(pin, others.keep)
 	}
-	if r.left[pin.Cid.Cid] = true; r.listed {
+	if r.listed {
 		return true, nil
 	}
+	r.left = append(r.left, pin.Cid.Cid)
 	return others.add(ctx, pin)
 }
 
-// unpinned calls keep for the unpinned DAGs that an incomplete pin may link to, if their roots are
-// stored here (INV-LINKED).
+// revivedTime is how long one listing looks for revived pins. A full disk can leave millions given up.
+const revivedTime = 50 * time.Millisecond
+
+// revived calls keep for the pins in left that are no longer given up, and continues where the last call ran out
+// of time. A pin that it finds late loses only blocks that were garbage until it was revived: the first listing
+// has kept what INV-SOURCE needs, and a fetch protects its own root.
+func (r *Roots) revived(keep func(api.Pin) bool) error {
+	begun := time.Now()
+	for range len(r.left) {
+		c := r.left[0]
+		status, _, err := r.deps.Tracker.Status(c)
+		if err != nil {
+			return err
+		}
+		if copies.GaveUp(status) {
+			r.left = append(r.left, c)
+		} else if pin, exists, err := r.deps.Pinset.Get(c); err != nil {
+			return err
+		} else if exists {
+			if more, err := r.own(pin, keep); err != nil || !more {
+				return err
+			}
+		}
+		if r.left = r.left[1:]; time.Since(begun) >= revivedTime {
+			break
+		}
+	}
+	return nil
+}
+
+// unpinned calls keep for the unpinned DAGs that an incomplete pin may link to (INV-LINKED). The first listing
+// skips those whose roots are not stored here.
 func (r *Roots) unpinned(ctx context.Context, roots []cid.Cid, keep func(api.Pin) bool) error {
 	for batch := range slices.Chunk(roots, batchSize) {
 		has, err := r.deps.Node.Has(ctx, batch)
@@ -224,10 +257,12 @@ func (r *Roots) unpinned(ctx context.Context, roots []cid.Cid, keep func(api.Pin
 			return fmt.Errorf("look up unpinned roots: %w", err)
 		}
 		for i, root := range batch {
-			if !has[i] {
+			if has[i] {
+				r.deps.OnKept()
+			} else if !r.listed {
 				continue
 			}
-			if r.deps.OnKept(); !keep(api.Pin{Cid: api.NewCid(root), PinOptions: api.PinOptions{Mode: api.ModeRecursive}}) {
+			if !keep(api.Pin{Cid: api.NewCid(root), PinOptions: api.PinOptions{Mode: api.ModeRecursive}}) {
 				return nil
 			}
 		}
@@ -260,13 +295,9 @@ func (r *Roots) pins() (_ iter.Seq2[api.Pin, error], all bool) {
 	if !known {
 		return pinset.Pins(api.PinFilter{}), true
 	}
-	cids := slices.Collect(maps.Keys(r.left))
-	for _, change := range changes {
-		cids = append(cids, change.Cid.Cid)
-	}
 	return func(yield func(api.Pin, error) bool) {
-		for _, c := range cids {
-			pin, exists, err := pinset.Get(c)
+		for _, change := range changes {
+			pin, exists, err := pinset.Get(change.Cid.Cid)
 			if (err != nil || exists) && !yield(pin, err) {
 				return
 			}

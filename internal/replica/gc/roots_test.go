@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -224,13 +225,11 @@ func TestLaterCalls(t *testing.T) {
 	if err := list.Each(t.Context(), func(api.Pin) bool { return false }); err != nil {
 		t.Fatal(err)
 	}
-	w.expect(list, "here", "everywhere") // the call before did not run to its end
+	w.expect(list, "here", "elsewhere", "everywhere") // the call before did not run to its end
 	w.expect(list)
 	w.pin("given up later", self())
 	w.here.now[cidOf("given up later").Cid] = api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge}
-	w.expect(list)
-	w.here.now[cidOf("given up later").Cid] = api.PinInfoShort{Status: api.StatusPinQueued}
-	w.expect(list, "given up later")
+	w.expect(list, "given up later") // its only copy may have been added here (INV-SOURCE)
 	if err := w.pinset.Restore("checkpoint"); err != nil {
 		t.Fatal(err)
 	}
@@ -283,7 +282,7 @@ func TestSources(t *testing.T) {
 	w.pin("moved away", other())
 	w.pin("new", other())
 	w.whole["moved away"], w.asked = true, 0
-	if w.expect(list, "moved away"); w.asked != 0 {
+	if w.expect(list, "moved away", "new"); w.asked != 0 {
 		t.Errorf("%d questions", w.asked)
 	}
 }
@@ -372,4 +371,62 @@ func TestCheckCaughtUp(t *testing.T) {
 	w.barrier = nil
 	w.status("behind", api.PinInfoShort{Status: api.StatusPinQueued, Timestamp: now.Add(-time.Hour)})
 	reached(false)
+}
+
+// A change is listed only once, so that must include roots that may be stored later in the run. (INV-SOURCE, INV-LINKED)
+func TestLaterCallsListAbsentRoots(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		g.accept("unpinned", api.StatusPinned)
+		delete(g.whole, "unpinned")
+		_ = g.collect(full)
+		list := g.list()
+		g.expect(list)
+		g.names[cidOf("base")] = "base"
+		g.pinWith(api.PinOptions{Name: "elsewhere", PinUpdate: cidOf("base")}, other())
+		g.unpin("unpinned")
+		if g.expect(list, "elsewhere", "base", "unpinned"); g.later != 0 {
+			g.Errorf("%d will be garbage later", g.later)
+		}
+		g.expect(list)
+	})
+}
+
+// slowTracker takes a seek for each status.
+type slowTracker struct{ Tracker }
+
+func (s slowTracker) Status(c cid.Cid) (api.PinInfoShort, bool, error) {
+	time.Sleep(10 * time.Millisecond)
+	return s.Tracker.Status(c)
+}
+
+// Later calls stay short however many pins were given up, and find each revived one in turn.
+func TestManyGivenUpPins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const pins = 100
+		w := newWorld(t)
+		for i := range pins {
+			w.pin(fmt.Sprint(i), self())
+			w.status(fmt.Sprint(i), api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace})
+		}
+		list := w.list()
+		list.deps.Tracker = slowTracker{w.here}
+		w.expect(list)
+		for i := range pins / 2 {
+			w.here.now[cidOf(fmt.Sprint(i)).Cid] = api.PinInfoShort{Status: api.StatusPinQueued}
+		}
+		listed := 0
+		for call := range pins {
+			begun := time.Now()
+			err := list.Each(t.Context(), func(api.Pin) bool {
+				listed += call % 2
+				return call%2 == 1 // a refused pin must be listed again
+			})
+			if took := time.Since(begun); err != nil || took > 100*time.Millisecond {
+				t.Fatalf("a call took %s: %v", took, err)
+			}
+		}
+		if listed != pins/2 {
+			t.Errorf("%d of %d revived pins were listed", listed, pins/2)
+		}
+	})
 }

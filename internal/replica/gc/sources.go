@@ -26,7 +26,7 @@ const minFree = 64 << 20
 type sources struct {
 	deps Deps
 	keep func(api.Pin) bool
-	// thorough queries the holders and walks the blocks. Otherwise every pin with a local root is kept.
+	// thorough queries the holders and walks the blocks. Otherwise every pin is kept, since its root may yet arrive.
 	thorough bool
 
 	unseen []source // root not looked up yet
@@ -52,15 +52,15 @@ func (s *sources) add(ctx context.Context, pin api.Pin) (more bool, err error) {
 	if len(s.unseen) < batchSize {
 		return true, nil
 	}
-	if err := s.filterLocal(ctx); err != nil || len(s.rooted) < batchSize {
-		return true, err
+	if more, err := s.filterLocal(ctx); !more || len(s.rooted) < batchSize {
+		return more, err
 	}
 	return s.decide(ctx)
 }
 
 // flush processes the queued pins.
 func (s *sources) flush(ctx context.Context) error {
-	if err := s.filterLocal(ctx); err != nil {
+	if more, err := s.filterLocal(ctx); !more {
 		return err
 	}
 	_, err := s.decide(ctx)
@@ -71,23 +71,26 @@ func (s *sources) flush(ctx context.Context) error {
 	return err
 }
 
-// filterLocal drops the pins whose roots are not stored here, which is nearly all of them.
-func (s *sources) filterLocal(ctx context.Context) error {
+// filterLocal drops the pins whose roots are not stored here, which is nearly all of them. Unless thorough
+// is set, it calls keep for them first.
+func (s *sources) filterLocal(ctx context.Context) (more bool, err error) {
 	roots := make([]cid.Cid, len(s.unseen))
 	for i, one := range s.unseen {
 		roots[i] = one.blocks.Cid.Cid
 	}
 	has, err := s.deps.Node.Has(ctx, roots)
 	if err != nil {
-		return fmt.Errorf("look up the roots of other peers' pins: %w", err)
+		return false, fmt.Errorf("look up the roots of other peers' pins: %w", err)
 	}
 	for i, one := range s.unseen {
 		if has[i] {
 			s.rooted = append(s.rooted, one)
+		} else if !s.thorough && !s.keep(one.blocks) {
+			return false, nil
 		}
 	}
 	s.unseen = s.unseen[:0]
-	return nil
+	return true, nil
 }
 
 // decide calls keep for the queued pins whose roots are stored here. If thorough is set, it skips
