@@ -3,6 +3,7 @@ package dagbuild
 import (
 	"maps"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,5 +46,23 @@ func TestShardsAreThoseOfBoxo(t *testing.T) {
 				t.Errorf("fanout %d, %d entries: %v with %d blocks, want %v with %d: %v", fanout, count, root, len(got), wantRoot, len(want), err)
 			}
 		}
+	}
+}
+
+func TestOversizedShardIsNotBuilt(t *testing.T) {
+	format, err := NewFormat(api.NewAddParams())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var entries []Entry
+	for i := range 10 {
+		entries = append(entries, Entry{strings.Repeat(strconv.Itoa(i), 500<<10), Link{Cid: cid.MustParse("bafkqaaa")}})
+	}
+	b := Builder{&format, func(cid.Cid, []byte) error { return nil }}
+	if _, err := b.Directory(entries[:4], Stat{}); err != nil {
+		t.Errorf("names that fit in a block: %v", err)
+	}
+	if _, err := b.Directory(entries, Stat{}); api.CodeOf(err) != api.CodeTooLarge {
+		t.Errorf("names that do not: %v", err)
 	}
 }

@@ -14,6 +14,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
+// maxShardBytes is the size of the largest block that a peer accepts.
+const maxShardBytes = 2 << 20
+
 // NameHash returns the hash that places an entry in a HAMT. Its leading bits select the slot of the root.
 func NameHash(name string) uint64 { return murmur3.Sum64([]byte(name)) }
 
@@ -57,6 +60,7 @@ type hamtWriter struct {
 type shard struct {
 	node  merkledag.ProtoNode
 	slots big.Int // a bit for each used one
+	bytes int     // of the names and CIDs of its links
 }
 
 // add places an entry that shares that many shards below the root with the next one, and puts its other shards.
@@ -67,6 +71,9 @@ func (w *hamtWriter) add(entry Entry, hash uint64, shared int) error {
 	for {
 		depth := len(w.path) - 1
 		in, slot := w.path[depth], int(hash<<(depth*w.slotBits)>>(64-w.slotBits))
+		if in.bytes += len(entry.Name) + entry.Cid.ByteLen(); in.bytes > maxShardBytes {
+			return api.Errorf(api.CodeTooLarge, "a block of a sharded directory exceeds the maximum block size of %d bytes; use shorter names", maxShardBytes)
+		}
 		in.slots.SetBit(&in.slots, slot, 1)
 		if err := in.node.AddRawLink(fmt.Sprintf("%0*X%s", w.slotDigits, slot, entry.Name), entry.ipld()); err != nil || depth == shared {
 			return err
