@@ -271,7 +271,7 @@ func (d *Daemon) openMonitor() {
 		d.seams.Refuses, undialable = d.prober.RefusedFor, d.prober.Undialable
 	}
 	d.monitor = monitor.New(monitor.Config{Self: d.ID()}, monitor.Deps{
-		Sender:        reportSender{d.remote, &d.failed},
+		Sender:        reportSender{d.remote, d},
 		Leader:        d.log.Leader,
 		Refuses:       d.seams.Refuses,
 		Undialable:    undialable,

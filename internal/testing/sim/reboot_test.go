@@ -209,3 +209,27 @@ func TestCrashDuringAReboot(t *testing.T) {
 		c.AwaitSettled()
 	})
 }
+
+func TestStopWhileStarting(t *testing.T) {
+	interrupt := func(c *Cluster, p *Peer) { c.Begin(p); time.Sleep(rebootTime / 2); p.Stop() }
+	t.Run("after a crash it opens no grace", func(t *testing.T) {
+		simulate(t, Options{Peers: 4, NodeStartDelay: rebootTime}, func(c *Cluster) {
+			c.pinAtMinimum(2)
+			p := c.Follower()
+			p.Crash(50)
+			interrupt(c, p)
+			c.wantReplacedAfter(crashTime, p)
+		})
+	})
+	t.Run("after a shutdown it keeps the deadline", func(t *testing.T) {
+		simulate(t, Options{Peers: 4, NodeStartDelay: rebootTime}, func(c *Cluster) {
+			before, p := c.pinAtMinimum(2), c.Follower()
+			p.Stop()
+			end := time.Now().Add(p.config.BelowMaxGrace)
+			interrupt(c, p)
+			time.Sleep(time.Until(end) - 2*time.Second)
+			c.wantUnmoved(before)
+			c.wantReplacedAfter(4*time.Second, p)
+		})
+	})
+}
