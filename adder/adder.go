@@ -227,7 +227,7 @@ func (a *Adder) reserve(ctx context.Context, params api.AddParams) (*reservation
 		return nil, err
 	}
 	request.ChargeBody(bodyFactor, bodyAllowance)
-	memory, batches := &reservation{lease: a.budget.Lease(namespace), request: request, scratch: scratch.From(ctx)}, 2
+	memory, batches := &reservation{lease: a.budget.Lease(namespace), request: request, scratch: scratch.From(ctx).For(namespace)}, 2
 	if params.OnlyHash {
 		batches = 1
 	}

@@ -15,6 +15,7 @@ const (
 	bytesPerSent    = 96  // a recently sent CID
 	bytesPerMetered = 112 // a block counted against a namespace's quota
 	bytesPerLink    = 4   // one link of a block counted against a quota
+	bytesPerPending = 8   // a block that a traversal has yet to visit
 
 	// What an add reads of a request between two blocks is in memory: a chunk, the header of a part or a
 	// symbolic link. Beyond bodyAllowance bytes, which its batches cover, that counts bodyFactor times.

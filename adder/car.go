@@ -66,7 +66,14 @@ func (im *carImporter) run(ctx context.Context, upload *multipart.Reader) ([]api
 	if err := im.fillMissing(ctx); err != nil {
 		return nil, err
 	}
-	unlinked := im.sink.shards != nil && !im.links.allBelow(im.roots[0].Cid.Cid)
+	var unlinked bool
+	if im.sink.shards != nil {
+		linked, err := im.links.allBelow(im.roots[0].Cid.Cid)
+		if err != nil {
+			return nil, err
+		}
+		unlinked = !linked
+	}
 	if err := im.links.graph.err(); err != nil {
 		return nil, err
 	}

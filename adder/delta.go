@@ -29,8 +29,11 @@ func (im *carImporter) completeInPlace(ctx context.Context, root cid.Cid) (missi
 	if missing, err := im.links.complete(root, 0, im.copyStored); err != nil || missing.Defined() { // the output needs its size
 		return missing, true, err
 	}
-	omitted := slices.DeleteFunc(im.links.omitted(root), dag.IsEmpty)
-	if len(omitted) == 0 {
+	omitted, err := im.links.omitted(root)
+	if err != nil {
+		return cid.Undef, true, err
+	}
+	if omitted = slices.DeleteFunc(omitted, dag.IsEmpty); len(omitted) == 0 {
 		return cid.Undef, false, nil
 	}
 	if s.base == nil {

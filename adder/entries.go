@@ -1,6 +1,7 @@
 package adder
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"iter"
 
@@ -23,12 +24,13 @@ type entryList struct {
 	count, linkBytes int
 }
 
-// entryKeyBytes is the length of a key without the entry's name.
-const entryKeyBytes = 16
+const entryKeyBytes = 32
 
+// key has a digest in place of the name, because a table keeps the first and last key of each file in memory.
 func (l *entryList) key(name string) []byte {
-	key := binary.BigEndian.AppendUint64(make([]byte, 0, entryKeyBytes+len(name)), l.number)
-	return append(binary.BigEndian.AppendUint64(key, dagbuild.NameHash(name)), name...)
+	digest := sha256.Sum256([]byte(name))
+	key := binary.BigEndian.AppendUint64(make([]byte, 0, entryKeyBytes), l.number)
+	return append(binary.BigEndian.AppendUint64(key, dagbuild.NameHash(name)), digest[:16]...)
 }
 
 // reserve takes the memory for an entry.
@@ -69,7 +71,8 @@ func (s *entryStore) add(to *entryList, name string, l link) {
 }
 
 func (s *entryStore) write(to *entryList, name string, l link) {
-	s.table.Insert(to.key(name), append(binary.AppendUvarint(nil, l.Size), l.Cid.KeyString()...))
+	value := append(binary.AppendUvarint(nil, l.Size), l.Cid.KeyString()...)
+	s.table.Insert(to.key(name), append(value, name...))
 }
 
 // all yields the entries of a list. An error ends the sequence.
@@ -83,10 +86,10 @@ func (s *entryStore) all(of *entryList) iter.Seq2[dagbuild.Entry, error] {
 		if s.table == nil || of.count == 0 {
 			return
 		}
-		for key, value := range s.table.Scan(binary.BigEndian.AppendUint64(nil, of.number), binary.BigEndian.AppendUint64(nil, of.number+1)) {
+		for _, value := range s.table.Scan(binary.BigEndian.AppendUint64(nil, of.number), binary.BigEndian.AppendUint64(nil, of.number+1)) {
 			size, n := binary.Uvarint(value)
-			c, err := cid.Cast(value[n:])
-			if !yield(dagbuild.Entry{Name: string(key[entryKeyBytes:]), Link: link{Cid: c, Size: size}}, err) || err != nil {
+			length, c, err := cid.CidFromBytes(value[n:])
+			if !yield(dagbuild.Entry{Name: string(value[n+length:]), Link: link{Cid: c, Size: size}}, err) || err != nil {
 				return
 			}
 		}

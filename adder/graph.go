@@ -167,3 +167,20 @@ func (g *graph) reach(at, walk uint32) (node graphNode, first bool) {
 	g.update(at, node)
 	return node, true
 }
+
+// frontier pays for the most blocks that a traversal of a graph has had pending.
+type frontier struct {
+	memory *reservation
+	paid   int
+}
+
+func (f *frontier) fit(blocks int) error {
+	more := max(0, blocks*bytesPerPending-f.paid)
+	err := f.memory.acquire(more)
+	if err == nil {
+		f.paid += more
+	}
+	return err
+}
+
+func (f *frontier) release() { f.memory.release(f.paid) }

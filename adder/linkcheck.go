@@ -103,49 +103,59 @@ func (s *linkChecker) addLink(c cid.Cid) (uint32, error) {
 // It takes the last link first. If a DAG arrives in parts and in order, it thus stops before it has
 // read the earlier parts.
 func (s *linkChecker) complete(root cid.Cid, depth int, find func(cid.Cid) error) (missing cid.Cid, err error) {
-	s.eachMissing(root, depth, func(at uint32, c cid.Cid) bool {
+	walkErr := s.eachMissing(root, depth, func(at uint32, c cid.Cid) bool {
 		if err = find(c); err != nil || s.missing[at].Defined() {
 			missing = c
 		}
 		return !missing.Defined()
 	})
-	return missing, cmp.Or(err, s.graph.err())
+	return missing, cmp.Or(err, walkErr, s.graph.err())
 }
 
 // omitted returns the missing blocks that the stream links to below root, in the order of complete.
-func (s *linkChecker) omitted(root cid.Cid) (cids []cid.Cid) {
-	s.eachMissing(root, -1, func(_ uint32, c cid.Cid) bool {
+func (s *linkChecker) omitted(root cid.Cid) (cids []cid.Cid, err error) {
+	err = s.eachMissing(root, -1, func(_ uint32, c cid.Cid) bool {
 		cids = append(cids, c)
 		return true
 	})
-	return cids
+	return cids, err
 }
 
 // eachMissing walks level by level until visit returns false. It follows the links of blocks that visit adds.
-func (s *linkChecker) eachMissing(root cid.Cid, depth int, visit func(at uint32, c cid.Cid) bool) {
+func (s *linkChecker) eachMissing(root cid.Cid, depth int, visit func(at uint32, c cid.Cid) bool) error {
+	pending := frontier{memory: s.memory}
+	defer pending.release()
 	s.walks++
 	top, _ := s.graph.find(keyOf(root))
 	for level := []uint32{top}; len(level) > 0 && len(s.missing) > 0; depth-- {
 		var below []uint32
 		for _, at := range level {
 			if c, missing := s.missing[at]; missing && !visit(at, c) {
-				return
+				return nil
 			}
 			if depth == 0 {
 				continue
 			}
 			for _, child := range slices.Backward(s.graph.node(at).links) {
-				if _, first := s.graph.reach(child, s.walks); first {
+				if node, first := s.graph.reach(child, s.walks); first && (len(node.links) > 0 || s.missing[child].Defined()) {
 					below = append(below, child)
 				}
+			}
+			if err := pending.fit(len(level) + len(below)); err != nil {
+				return err
 			}
 		}
 		level = below
 	}
+	return nil
 }
 
 // allBelow reports whether root leads to every block. Links form no cycle, so it does if all others have a parent.
-func (s *linkChecker) allBelow(root cid.Cid) bool {
+func (s *linkChecker) allBelow(root cid.Cid) (bool, error) {
+	if err := s.memory.acquire(int(s.graph.count)); err != nil {
+		return false, err
+	}
+	defer s.memory.release(int(s.graph.count))
 	linked := make([]bool, s.graph.count)
 	top, _ := s.graph.find(keyOf(root))
 	linked[top] = true
@@ -154,5 +164,5 @@ func (s *linkChecker) allBelow(root cid.Cid) bool {
 			linked[child] = true
 		}
 	}
-	return !slices.Contains(linked, false)
+	return !slices.Contains(linked, false), nil
 }

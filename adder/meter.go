@@ -121,10 +121,11 @@ func (m *meter) measure(ctx context.Context, roots []api.AddedOutput) error {
 		if err != nil {
 			return err
 		}
-		size := max(m.walk(ctx, at, uint32(len(m.sizes)+1)), m.surveyed)
-		if err := cmp.Or(m.graph.err(), ctx.Err()); err != nil {
+		size, err := m.walk(ctx, at, uint32(len(m.sizes)+1))
+		if err := cmp.Or(err, m.graph.err(), ctx.Err()); err != nil {
 			return uploadError(ctx, err)
 		}
+		size = max(size, m.surveyed)
 		m.sizes[root.Cid.Cid], total = size, total+size
 		if err := m.quota.check(ctx, total, len(m.sizes)); err != nil {
 			return err
@@ -169,16 +170,21 @@ func (m *meter) beginCopying() {
 
 // walk returns the size of the DAG below root. As in dag.Walk, each block counts once.
 // Each walk needs a new number above 0. It stops early if ctx ends.
-func (m *meter) walk(ctx context.Context, root, number uint32) (size uint64) {
+func (m *meter) walk(ctx context.Context, root, number uint32) (size uint64, _ error) {
+	pending := frontier{memory: m.memory}
+	defer pending.release()
 	for stack := []uint32{root}; len(stack) > 0 && ctx.Err() == nil; {
 		node, first := m.graph.reach(stack[len(stack)-1], number)
 		stack = stack[:len(stack)-1]
 		if first {
+			if err := pending.fit(len(stack) + len(node.links)); err != nil {
+				return 0, err
+			}
 			size += uint64(node.size)
 			stack = append(stack, node.links...)
 		}
 	}
-	return size
+	return size, nil
 }
 
 // size returns the measured size of a root, or 0 if it was not measured.

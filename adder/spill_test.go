@@ -2,6 +2,7 @@ package adder
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -108,5 +109,69 @@ func TestSpilledAdds(t *testing.T) {
 		if err != nil && (api.CodeOf(err) != c.code || len(w.pins) > 0) || err == nil && (c.code != "" || w.pins[0].Cid != want.Cid || w.pins[0].Size != want.Size) {
 			t.Errorf("%s: %v, %d pins", name, err, len(w.pins))
 		}
+	}
+}
+
+func TestSpillTakesTheNamespacesShareOfTheDisk(t *testing.T) {
+	ctx, params := spilling(t, vfs.NewMem()), api.NewAddParams()
+	params.OnlyHash = true
+	disk := share.NewBytes("disk", 3<<20)
+	scratch.From(ctx).Disk = disk
+	add := func(files int) error {
+		var list []part
+		for i := range files {
+			list = append(list, part{fmt.Sprintf("top/%04000d", i), strings.NewReader("")})
+		}
+		return newTenant(api.Quota{}, api.NamespaceUsage{}).add(ctx, parts(t, list...), params)
+	}
+	if err := add(1000); api.CodeOf(err) != api.CodeTooLarge || disk.Used() > 0 {
+		t.Errorf("more than a share: %v; %d bytes are still charged", err, disk.Used())
+	}
+	if err := disk.Lease("acme").Grow(disk.Share()); err != nil {
+		t.Fatal(err)
+	}
+	if err := add(100); api.CodeOf(err) != api.CodeRateLimited {
+		t.Errorf("with its share used up: %v", err)
+	}
+	ctx = scratch.With(actingIn(t, api.DefaultNamespace), scratch.From(ctx))
+	if err := add(100); err != nil {
+		t.Errorf("in another namespace: %v", err)
+	}
+}
+
+func TestTraversalsOfASpilledGraphAreCharged(t *testing.T) {
+	const width = 10_000
+	ctx := spilling(t, vfs.NewMem())
+	memory := &reservation{lease: share.NewMemory(40 << 10).Lease("acme"), scratch: scratch.From(ctx)}
+	defer memory.close()
+	checker := newLinkChecker(memory)
+	number := func(i int) cid.Cid { return blocks.NewBlock(fmt.Append(nil, i)).Cid() }
+	var children []uint32
+	for i := range width + 1 {
+		at, _, err := checker.graph.number(number(i))
+		links := []uint32{width + 1}
+		if i == width {
+			links = children
+		}
+		if err := cmp.Or(err, checker.graph.define(at, graphNode{links: links})); err != nil {
+			t.Fatal(err)
+		}
+		children = append(children, at)
+	}
+	if _, err := checker.node(number(width + 1)); err != nil {
+		t.Fatal(err)
+	}
+	before, root := memory.used, number(width)
+	m := newMeter(newTenant(api.Quota{}, api.NamespaceUsage{}).adder().quotaOf(ctx, api.NewAddParams()), memory)
+	m.graph = checker.graph
+	if err := m.measure(ctx, []api.AddedOutput{{Cid: api.Cid{Cid: root}}}); api.CodeOf(err) != api.CodeTooLarge {
+		t.Errorf("measuring: %v", err)
+	}
+	checker.walks++ // the meter has used the first number
+	if _, err := checker.complete(root, -1, func(cid.Cid) error { return nil }); api.CodeOf(err) != api.CodeTooLarge {
+		t.Errorf("looking for missing blocks: %v", err)
+	}
+	if memory.used != before {
+		t.Errorf("%d bytes are still charged", memory.used-before)
 	}
 }

@@ -42,7 +42,7 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
 	if err != nil {
 		return cid.Undef, err
 	}
-	w.Scratch = n.scratch
+	w.Scratch = n.scratch.For(pin.Namespace)
 	defer w.Close()
 	o, ctx, done, err := n.ops.begin(ctx, "check "+pin.Cid.String())
 	if err != nil {

@@ -89,7 +89,7 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 	}
 	w.Decoders, w.Pending = n.decoders, n.pendingLinks.Lease(pin.Namespace)
 	defer w.Pending.Close()
-	w.Scratch = n.scratch
+	w.Scratch = n.scratch.For(pin.Namespace)
 	defer w.Close()
 	o, ctx, done, err := n.ops.begin(ctx, "fetch "+c.String())
 	if err != nil {

@@ -81,7 +81,7 @@ func (o *basePin) reportTotal(ctx context.Context, f *fetch) error {
 	if err != nil || dropped == nil { // dropped is nil if the pins share nothing; the progress is then already the total
 		return err
 	}
-	dropped.Scratch = f.node.scratch
+	dropped.Scratch = f.walk.Scratch
 	defer dropped.Close()
 	blocks, bytes := f.walk.Progress()
 	for n := uint64(0); ; n++ {

@@ -74,7 +74,7 @@ func (n *Node) survey(ctx context.Context, o *openNode, survey reuse.Survey, pro
 	}
 	w.Decoders, w.Pending = n.decoders, n.pendingLinks.Lease(survey.Namespace)
 	defer w.Pending.Close()
-	w.Scratch = n.scratch
+	w.Scratch = n.scratch.For(survey.Namespace)
 	defer w.Close()
 	n.recentWrites.AddRoot(survey.Root.Cid)
 	if err := o.awaitRemovals(ctx); err != nil {

@@ -77,6 +77,14 @@ func TestFailedScratchFailsAWalk(t *testing.T) {
 	}
 }
 
+func TestWalkBeyondItsShareOfTheDisk(t *testing.T) {
+	w := scratchWalk(t, -1, vfs.NewMem(), 50*SetEntryMemory)
+	w.Scratch.Disk = share.NewBytes("disk", 1000)
+	if err := walkNumbered(w, manyPaths); api.CodeOf(err) != api.CodeUnavailable {
+		t.Errorf("error %v", err)
+	}
+}
+
 // A walk counts each block once, with a share of memory that holds half of them at most.
 func TestScaleWalk(t *testing.T) {
 	total := gendag.Blocks(200_000)

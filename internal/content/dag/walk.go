@@ -130,7 +130,13 @@ func (w *Walk) markSeen(c cid.Cid, levels uint8) bool {
 }
 
 // Err reports a failure of Scratch. Blocks may then have been counted twice, and Visit fails.
-func (w *Walk) Err() error { return w.seen.table.Err() }
+func (w *Walk) Err() error {
+	err := w.seen.table.Err()
+	if err != nil && (api.CodeOf(err) == api.CodeTooLarge || api.CodeOf(err) == api.CodeRateLimited) { // as in pay
+		return api.Errorf(api.CodeUnavailable, "record the visited blocks of this DAG: %v", err)
+	}
+	return err
+}
 
 // Close removes what the walk has in Scratch.
 func (w *Walk) Close() { w.seen.table.Close() }

@@ -81,7 +81,7 @@ func (t *traversal) run(ctx context.Context, emit func(blocks.Block) bool) (err 
 	}
 	t.walk.Pending, t.batch = t.lease(), minRequestBlocks
 	defer t.walk.Pending.Close()
-	t.walk.Scratch = t.scratch
+	t.walk.Scratch = t.scratch.For(t.pin.Namespace)
 	defer t.walk.Close()
 	for {
 		if err := t.fill(ctx); err != nil || len(t.requests) == 0 {

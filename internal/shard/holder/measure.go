@@ -16,7 +16,7 @@ func (n *Node) Measure(ctx context.Context, pin api.Pin) (size api.Amount, _ err
 	if err != nil {
 		return size, err
 	}
-	walk.Scratch = n.Scratch
+	walk.Scratch = n.Scratch.For(pin.Namespace)
 	defer walk.Close()
 	session := n.NewSession()
 	for c, more := walk.Next(); more; c, more = walk.Next() {

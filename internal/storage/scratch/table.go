@@ -6,7 +6,10 @@ import (
 	"errors"
 	"hash/maphash"
 	"iter"
+	"math"
 	"strconv"
+	"syscall"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -14,6 +17,8 @@ import (
 	"github.com/greatroar/blobloom"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/fencefs"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 )
@@ -30,6 +35,11 @@ const (
 	maxOpenFiles = 128
 	// pageBytes is what Scan reads at a time. An open iterator would keep memtables and obsolete files.
 	pageBytes = 16 << 10
+
+	stepBytes     = 1 << 20 // of writes that are admitted at a time
+	entryOverhead = 8       // bytes that Pebble adds to a key
+	// Writes wait for compactions while L0 has maxSublevels.
+	maxSublevels, compactionPoll = 24, 10 * time.Millisecond
 )
 
 // Table is an ordered map on disk. After its first failure it appears empty, so check Err before relying
@@ -41,13 +51,15 @@ type Table struct {
 	fence  *fencefs.Fence
 	seed   maphash.Seed
 	filter *blobloom.Filter
+	lease  *share.Lease
+	credit int // bytes that are admitted and not yet written
 	err    error
 }
 
 // Create returns an empty table, which the caller must close.
 func (d *Dir) Create() *Table {
 	t := &Table{fs: d.fs, path: d.fs.PathJoin(d.path, strconv.FormatUint(d.tables.Add(1), 10)),
-		seed: maphash.MakeSeed(), filter: blobloom.New(8*filterBytes, filterHashes)}
+		seed: maphash.MakeSeed(), filter: blobloom.New(8*filterBytes, filterHashes), lease: d.Disk.Lease(d.namespace)}
 	if t.err = d.fs.MkdirAll(t.path, 0o700); t.err == nil {
 		t.db, t.fence, t.err = pebbledb.Open(t.path, pebbledb.Config{FS: d.fs, Name: "temporary", Tune: tune})
 	}
@@ -57,7 +69,8 @@ func (d *Dir) Create() *Table {
 func tune(o *pebble.Options) {
 	o.DisableWAL, o.ErrorIfExists, o.DisableTableStats = true, true, true
 	o.CacheSize, o.MemTableSize, o.MaxOpenFiles = cacheBytes, memTableBytes, maxOpenFiles
-	o.L0CompactionThreshold, o.L0StopWritesThreshold = 12, 24
+	o.L0CompactionThreshold, o.L0StopWritesThreshold = 12, math.MaxInt32 // see admit
+	o.EventListener.BackgroundError = o.FS.(*fencefs.Fence).Fail         // Pebble would retry for ever
 	for i := range o.Levels {
 		o.TargetFileSizes[i] = fileBytes
 		o.Levels[i].FilterPolicy = pebble.NoFilterPolicy
@@ -72,19 +85,38 @@ func (t *Table) failed() bool {
 	return t.err != nil
 }
 
-// Err returns the first failure, with api.CodeNoSpace or api.CodeUnavailable. t may be nil.
+// Err returns the first failure, with api.CodeNoSpace, api.CodeUnavailable or a code of share.Lease.Grow. t may be nil.
 func (t *Table) Err() error {
 	switch {
 	case t == nil || !t.failed():
 		return nil
 	case api.CodeOf(fencefs.NoSpace(t.path, t.err)) == api.CodeNoSpace:
 		return api.Errorf(api.CodeNoSpace, "the disk under %s has no space for temporary files; free some and try again", t.path)
+	case errors.As(t.err, new(*api.Error)):
+		return t.err
 	}
 	return api.Errorf(api.CodeUnavailable, "use the temporary files in %s: %w", t.path, t.err)
 }
 
+// admit takes disk space for n more bytes, and waits if compactions are behind. Pebble's own wait would not end
+// if they fail.
+func (t *Table) admit(n int) error {
+	for t.fence.Err() == nil && t.db.Metrics().Levels[0].Sublevels >= maxSublevels {
+		time.Sleep(compactionPoll)
+	}
+	// The floor is below that of blocks, so that a peer that is full of them can still check and repair its pins.
+	if disk, err := t.fs.GetDiskUsage(t.path); err == nil && disk.AvailBytes < uint64(n)+max(reserve.MinFree, reserve.Headroom(disk.TotalBytes)/2) {
+		return syscall.ENOSPC
+	}
+	t.credit += n
+	return t.lease.Grow(int64(n))
+}
+
 // Put sets a key for Get and Scan.
 func (t *Table) Put(key, value []byte) {
+	if t.credit -= len(key) + len(value) + entryOverhead; t.credit < 0 && !t.failed() {
+		t.err = t.admit(max(-t.credit, stepBytes))
+	}
 	if !t.failed() {
 		t.err = t.db.Set(key, value, pebble.NoSync)
 	}
@@ -164,4 +196,5 @@ func (t *Table) Close() {
 	}
 	t.db, t.err = nil, cmp.Or(t.err, pebble.ErrClosed)
 	_ = t.fs.RemoveAll(t.path)
+	t.lease.Close()
 }

@@ -6,11 +6,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 )
 
 func key(i int) []byte { return binary.BigEndian.AppendUint32(nil, uint32(i)) }
@@ -67,4 +70,55 @@ func TestClearAfterACrash(t *testing.T) {
 	if err := table.Err(); err != nil {
 		t.Error(err)
 	}
+}
+
+// fill writes that many MiB with scattered keys, or until the table fails.
+func fill(table *Table, mib int) error {
+	value := make([]byte, 32<<10)
+	for i := 0; i < 32*mib && table.Err() == nil; i++ {
+		table.Put(key(i*2654435761), value)
+	}
+	return table.Err()
+}
+
+type sizedFS struct {
+	vfs.FS
+	free uint64
+}
+
+const diskBytes = 1 << 40
+
+func (f *sizedFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: f.free, TotalBytes: diskBytes}, nil
+}
+
+func TestFreeSpaceFloor(t *testing.T) {
+	fs := &sizedFS{vfs.NewMem(), reserve.Headroom(diskBytes) - 1}
+	table := NewDir(fs, "scratch").Create()
+	defer table.Close()
+	if err := fill(table, 2); err != nil {
+		t.Errorf("on a disk that is full of blocks: %v", err)
+	}
+	fs.free = reserve.MinFree
+	if err := fill(table, 2); api.CodeOf(err) != api.CodeNoSpace {
+		t.Errorf("below the floor: %v", err)
+	}
+}
+
+// The read fails only once the writer waits for the compaction.
+func TestFailedCompaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		table := NewDir(errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if op.Kind != errorfs.OpFileReadAt || !strings.HasSuffix(op.Path, ".sst") || time.Since(start) > time.Minute {
+				return nil
+			}
+			time.Sleep(time.Second)
+			return syscall.EIO
+		})), "scratch").Create()
+		defer table.Close()
+		if err := fill(table, 200); api.CodeOf(err) != api.CodeUnavailable || time.Since(start) > time.Minute {
+			t.Errorf("after %s: %v", time.Since(start), err)
+		}
+	})
 }
