@@ -32,7 +32,7 @@ func (s *Store) VerifyPacks(ctx context.Context, pass packscrub.Pass, corrupt fu
 		v := verifier{store: s, on: on, round: pass.Round, pace: pass.NewPace(), corrupt: corrupt}
 		readers.Go(func() error { return v.run(ctx, files) })
 	}
-	return readers.Wait()
+	return errors.Join(readers.Wait(), s.verifySuspects(ctx, pass, corrupt))
 }
 
 // verifier reads the packs of one disk.
@@ -110,7 +110,7 @@ func (v *verifier) read(ctx context.Context, f plannedFile) (clean bool, _ error
 			v.intact = append(v.intact, verified{b.key, b.at})
 		} else {
 			clean = false
-			if now, err := v.store.findIndexed(b.key); err == nil && now.samePlace(b.at) { // after an error, the check of its pin finds it
+			if now, err := v.store.findIndexed(b.key); err == nil && now.samePlace(b.at) { // after an error, verifySuspects finds it
 				v.corrupt(b.key)
 			}
 		}

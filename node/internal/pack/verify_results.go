@@ -26,8 +26,14 @@ func verificationKey(number uint64) []byte {
 // verification is the result of reading a pack.
 type verification struct {
 	round  packscrub.Round
-	length int64 // of the pack if it was intact, or else 0
+	length int64 // of the pack if it was intact, or else suspect or readByIndex
 }
+
+// The lengths in the results of packs that were not intact.
+const (
+	suspect     = 0 // it awaits verifySuspects
+	readByIndex = -1
+)
 
 func decodeVerification(value []byte) verification {
 	if len(value) != 16 {

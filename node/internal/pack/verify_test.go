@@ -33,7 +33,11 @@ func verifyUpTo(t *testing.T, s *Store, round packscrub.Round, limit uint64) (re
 		return true, context.Cause(ctx)
 	}
 	err = s.VerifyPacks(ctx, packscrub.Pass{Round: round, Begin: func(_, _ uint64) {}, NewPace: func() packscrub.Pace { return pace }},
-		func(key ds.Key) { corrupt = append(corrupt, key) })
+		func(key ds.Key) {
+			if !slices.Contains(corrupt, key) {
+				corrupt = append(corrupt, key)
+			}
+		})
 	return read, corrupt, err
 }
 
@@ -68,14 +72,14 @@ func TestDamagedPackIsNotVerified(t *testing.T) {
 	}{
 		"data":          {damage: func(p, _ []byte, at location) []byte { p[at.offset]++; return p }, reported: 1},
 		"deleted block": {damage: func(p, _ []byte, at location) []byte { p[at.offset]++; return p }, deleted: true},
-		"CID and data":  {damage: func(p, _ []byte, at location) []byte { clear(p[at.offset-8 : at.offset+8]); return p }},
+		"CID and data":  {damage: func(p, _ []byte, at location) []byte { clear(p[at.offset-8 : at.offset+8]); return p }, reported: 1},
 		"hash function": {damage: func(p, _ []byte, at location) []byte { p[at.offset-cidBytes+2] = 0x7f; return p }},
 		"digest length": {damage: func(p, _ []byte, at location) []byte { p[at.offset-cidBytes+3] = 0; return p }},
 		"length":        {damage: func(p, _ []byte, at location) []byte { p[at.offset-cidBytes-1]++; return p }},
-		"zeroed end":    {damage: func(p, _ []byte, at location) []byte { clear(p[at.end():]); return p }},
-		"truncated":     {damage: func(p, _ []byte, at location) []byte { return p[:at.end()] }},
-		"another pack":  {damage: func(_, other []byte, _ location) []byte { return other }},
-		"removed":       {},
+		"zeroed end":    {damage: func(p, _ []byte, at location) []byte { clear(p[at.end():]); return p }, reported: 2},
+		"truncated":     {damage: func(p, _ []byte, at location) []byte { return p[:at.end()] }, reported: 2},
+		"another pack":  {damage: func(_, other []byte, _ location) []byte { return other }, reported: 5},
+		"removed":       {reported: 5},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fs := vfs.NewMem()
@@ -113,7 +117,7 @@ func TestDamagedPackIsNotVerified(t *testing.T) {
 	}
 }
 
-// A bad sector is read once per round. Another error is retried.
+// The blocks on a bad sector are reported once per round. Another error is retried.
 func TestVerifyReadError(t *testing.T) {
 	for fault, retried := range map[error]bool{syscall.EIO: false, syscall.ENOMEM: true} {
 		var failing atomic.Bool
@@ -125,8 +129,8 @@ func TestVerifyReadError(t *testing.T) {
 		})))
 		putSealed(t, s, 0, 5)
 		failing.Store(true)
-		if _, _, err := verifyUpTo(t, s, 1, 1<<40); (err != nil) != retried || isVerified(t, s, 1, 0) {
-			t.Errorf("%v: verified, or the pass returned %v", fault, err)
+		if _, corrupt, err := verifyUpTo(t, s, 1, 1<<40); (err != nil) != retried || (len(corrupt) == 5) == retried || isVerified(t, s, 1, 0) {
+			t.Errorf("%v: verified, or the pass returned %v and %d blocks", fault, err, len(corrupt))
 		}
 		failing.Store(false)
 		if verifyAll(t, s, 1); isVerified(t, s, 1, 0) != retried {
