@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -82,7 +83,7 @@ func (s *Store) Put(ctx context.Context, key ds.Key, value []byte) error {
 		s.countUse(ctx)
 		var needs writeSize
 		needs.add(len(value))
-		written, err := s.space.admit(ctx, needs, s.corrupt.Check(key) != nil)
+		written, err := s.admit(ctx, needs, s.corrupt.Check(key) != nil, key)
 		if err != nil {
 			// Kubo rewrites existing blocks, such as the MFS root when it closes. That needs no space.
 			if has, _ := s.Has(ctx, key); has {
@@ -99,6 +100,16 @@ func (s *Store) Put(ctx context.Context, key ds.Key, value []byte) error {
 		return WrapDiskFull(err)
 	}
 	return s.corrupt.markRepaired(ctx, key)
+}
+
+// admit is Space.admit, but also counts a write as a repair if all its blocks were in missing packs. Those
+// may have no record, and are looked up only after a refusal.
+func (s *Store) admit(ctx context.Context, needs writeSize, repair bool, blocks ...ds.Key) (written func(), err error) {
+	written, err = s.space.admit(ctx, needs, repair)
+	if err == nil || repair || slices.ContainsFunc(blocks, func(block ds.Key) bool { return !s.disks.InMissingPack(block) }) {
+		return written, err
+	}
+	return s.space.admit(ctx, needs, true)
 }
 
 func (s *Store) Delete(ctx context.Context, key ds.Key) error {
@@ -354,7 +365,7 @@ func (b *guardedBatch) Commit(ctx context.Context) error {
 
 func (b *guardedBatch) commit(ctx context.Context, part *blockBatch, repair bool) error {
 	if part.needs.blocks > 0 {
-		written, err := b.store.space.admit(ctx, part.needs, repair)
+		written, err := b.store.admit(ctx, part.needs, repair, part.blocks...)
 		if err != nil {
 			return err
 		}
