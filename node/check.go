@@ -21,8 +21,8 @@ const (
 	checkBatchBytes  = 1 << 20
 )
 
-// lookaheadBlocks is how many blocks Check examines after the first missing one. It is about the
-// number of large blocks in a pack, which one disk fault can destroy together.
+// lookaheadBlocks is how many intact blocks in a row end Check's search for further missing ones. One
+// disk fault can destroy all blocks of a pack.
 const lookaheadBlocks = 256
 
 // lookaheadTimeout bounds Check's search for further missing blocks. The search delays the report
@@ -80,14 +80,14 @@ func (o *openNode) recordMissingFrom(ctx context.Context, pin api.Pin, w *dag.Wa
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookaheadTimeout)
 	defer cancel()
-	for range lookaheadBlocks {
+	for left := lookaheadBlocks; left > 0; {
 		c, more := w.Next()
 		if !more || ctx.Err() != nil {
 			break
 		}
 		local, err := o.visitVerified(ctx, w, c)
-		if err == nil && !local {
-			err = o.recordMissing(ctx, pin, c)
+		if left--; err == nil && !local {
+			left, err = lookaheadBlocks, o.recordMissing(ctx, pin, c)
 		}
 		if err != nil {
 			break // Check finds the remaining missing blocks when it runs again after the repair
