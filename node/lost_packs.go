@@ -34,6 +34,9 @@ func (s lossSource) Complete(ctx context.Context, root cid.Cid, mode api.PinMode
 		if !more {
 			return true, nil
 		}
+		if lacks, err := s.FileLacks(c); err != nil || lacks { // first, because the check of the files may end in between
+			return false, err
+		}
 		if local, err := o.visitLocal(ctx, w, c); err != nil || !local {
 			return false, err
 		}

@@ -115,6 +115,8 @@ type scrubRig struct {
 	pins    fixedPinset
 	node    *Node
 	tracker *pintracker.Tracker
+
+	stopNode func()
 }
 
 func (r *scrubRig) must(err error) {
@@ -170,7 +172,8 @@ func withScrubRig(t *testing.T, limits nodeseam.Limits, files int, shape gendag.
 			r.pins = append(r.pins, pin)
 		}
 		stop()
-		defer r.startNode()()
+		r.stopNode = r.startNode()
+		defer func() { r.stopNode() }()
 		slices.SortFunc(r.pins, func(a, b api.Pin) int { return comparePinTo(a, b.Cid.Cid) })
 		test(r)
 	})

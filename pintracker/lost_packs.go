@@ -18,7 +18,7 @@ import (
 // confirmTime is how long a page of statuses waits for the blocks of its pins to be looked up after a loss.
 const confirmTime = 250 * time.Millisecond
 
-var errUnconfirmed = api.Errorf(api.CodeNotFound, "a disk or a pack file of this peer is missing, and the pin may have blocks there").
+var errUnconfirmed = api.Errorf(api.CodeNotFound, "the pin may have blocks on a disk or in a pack file that is missing or not checked yet").
 	Because(api.ReasonIncomplete)
 
 // previewConfirmed is reconciler.preview, but shows a pin as queued if it may have blocks in missing packs. Other
@@ -26,7 +26,7 @@ var errUnconfirmed = api.Errorf(api.CodeNotFound, "a disk or a pack file of this
 func (t *Tracker) previewConfirmed(cids []cid.Cid) ([]store.Entry, error) {
 	loss := t.repoCheck.lossSearch.View()
 	page, err := t.reconciler.preview(cids)
-	if err != nil || !loss.Open() {
+	if err != nil || loss.ConfirmsAll() {
 		return page, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), confirmTime)
@@ -39,6 +39,9 @@ func (t *Tracker) previewConfirmed(cids []cid.Cid) ([]store.Entry, error) {
 		if mode := heldMode(e.Rec); mode != "" && !loss.Confirms(ctx, root, mode) {
 			page[i].Rec = record.Lost(e.Rec, errUnconfirmed, e.Rec.Since)
 		}
+	}
+	if ctx.Err() != nil && t.repoCheck.lossSearch.View().ConfirmsAll() { // as when a small peer has checked its packs meanwhile
+		return t.reconciler.preview(cids)
 	}
 	return page, nil
 }

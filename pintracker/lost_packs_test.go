@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,7 +24,9 @@ type fakeLosses struct {
 
 	mu       sync.Mutex
 	state    packloss.State
-	searched int
+	searched *cid.Set
+
+	unchecked atomic.Uint64
 }
 
 func (f *fakeLosses) set(state packloss.State) {
@@ -45,18 +48,19 @@ func (f *fakeLosses) Complete(ctx context.Context, root cid.Cid, _ api.PinMode, 
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.searched++
+	f.searched.Add(root)
 	return !f.damaged[root] || f.node.fetches(root) > 1, nil
 }
 
 func (f *fakeLosses) Searched(packloss.State)      { f.set(packloss.State{}) }
 func (f *fakeLosses) LossChanged() <-chan struct{} { return f.changed }
+func (f *fakeLosses) Unchecked() uint64            { return f.unchecked.Load() }
 func (*fakeLosses) Sync(context.Context) error     { return nil }
 func (*fakeLosses) Repaired() bool                 { return false }
 func (*fakeLosses) Corrupt() []cid.Cid             { return nil }
 
 func (r *rig) startWithLosses(pins int) *fakeLosses {
-	f := &fakeLosses{node: r.node, damaged: map[cid.Cid]bool{}, changed: make(chan struct{}, 1)}
+	f := &fakeLosses{node: r.node, searched: cid.NewSet(), damaged: map[cid.Cid]bool{}, changed: make(chan struct{}, 1)}
 	for i := range pins {
 		r.source.pin(nthCid(i), api.ModeRecursive, "", self)
 		f.damaged[nthCid(i)] = i%3 == 0
@@ -76,27 +80,44 @@ func (f *fakeLosses) wantRepaired(t *testing.T) {
 	}
 }
 
-// After a crash, a search repeats at most a minute of its work, or all of it if other packs are missing.
+// After a crash, a search begins with the pins that it had not reached. It then repeats the others, which may
+// have been complete only while the disk was back.
 func TestLossSearchResumes(t *testing.T) {
-	for id, want := range map[string][2]int{"same": {300, 335}, "other": {490, 510}} {
-		bubble(t, func(t *testing.T, r *rig) {
-			f := r.startWithLosses(300)
-			f.set(packloss.State{Epoch: 5, ID: "same"})
-			time.Sleep(400 * time.Second)
-			crashed := r.fs.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{})
-			r.stop()
-			r.fs = crashed
-			f.set(packloss.State{Epoch: 1})
-			r.start()
-			settle()
-			f.set(packloss.State{Epoch: 2, ID: id})
-			time.Sleep(time.Hour)
-			r.stop()
-			if f.wantRepaired(t); f.Loss().Open() || f.searched < want[0] || f.searched > want[1] {
-				t.Errorf("%s loss: %d pins were searched, and the state is %+v", id, f.searched, f.Loss())
-			}
-		})
-	}
+	bubble(t, func(t *testing.T, r *rig) {
+		f := r.startWithLosses(300)
+		damaged := f.damaged
+		f.damaged = nil
+		f.set(packloss.State{Epoch: 5, ID: "disk"})
+		time.Sleep(400 * time.Second)
+		crashed := r.fs.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{})
+		r.stop()
+		r.fs, f.damaged = crashed, damaged
+		f.set(packloss.State{Epoch: 1})
+		r.start()
+		defer r.stop()
+		settle()
+		f.set(packloss.State{Epoch: 2, ID: "disk"})
+		time.Sleep(280 * time.Second)
+		f.mu.Lock()
+		reached := f.searched.Len()
+		f.mu.Unlock()
+		time.Sleep(time.Hour)
+		if f.wantRepaired(t); f.Loss().Open() || reached != 300 {
+			t.Errorf("%d pins were reached in time, and the state is %+v", reached, f.Loss())
+		}
+	})
+}
+
+// A large pin counts as a copy if the check of the files ends while its status is requested.
+func TestStatusWhileFilesAreChecked(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		f := r.startWithLosses(2)
+		defer r.stop()
+		f.unchecked.Store(1)
+		r.want(nthCid(0), api.StatusPinQueued)
+		time.AfterFunc(confirmTime/2, func() { f.unchecked.Store(0) })
+		r.want(nthCid(1), api.StatusPinned)
+	})
 }
 
 // Every pin is reached although the disk returns and fails again faster than a search takes.

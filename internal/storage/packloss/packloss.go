@@ -28,6 +28,9 @@ type Pace = func(ctx context.Context, blocks int) error
 type Source interface {
 	// Loss returns the current state without disk access.
 	Loss() State
+	// Unchecked returns the current epoch while packs may be missing unnoticed, as after a start, and otherwise 0.
+	// Complete then examines the files that it needs. Call it before Loss, which has the result of the check.
+	Unchecked() (epoch uint64)
 	// LossChanged receives when a state gets its ID, or ends without a search. It is for one receiver.
 	LossChanged() <-chan struct{}
 	// Complete reports whether all blocks of a pin are stored. It reads only those that have links, and

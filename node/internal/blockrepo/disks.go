@@ -67,7 +67,7 @@ func findDisks(wrapped ds.Datastore, corrupt *CorruptBlocks) *Disks {
 		return nil
 	}
 	d := &Disks{Set: found.disks, store: found, corrupt: corrupt, lossChanged: make(chan struct{}, 1)}
-	d.loss.Store(found.lossAtStart())
+	d.loss.Store(found.lossAtStart(corrupt))
 	if corrupt != nil {
 		corrupt.disks = d
 	}
@@ -108,9 +108,9 @@ func (d *Disks) IsLost(block ds.Key) (bool, error) {
 }
 
 // FindOnlyCopies searches the packs for older copies of lost blocks, unless no block is recorded as
-// damaged and no loss is open. d may be nil.
+// damaged and no pack was lost. d may be nil.
 func (d *Disks) FindOnlyCopies(ctx context.Context) error {
-	if d == nil || d.store.packs.Load() == nil || d.corrupt.count.Load() == 0 && !d.Loss().Open() {
+	if d == nil || d.store.packs.Load() == nil || d.corrupt.count.Load() == 0 && !d.lostAnyPack() {
 		return nil
 	}
 	if err := d.store.packs.Load().FindOnlyCopies(ctx); err != nil {
@@ -119,8 +119,13 @@ func (d *Disks) FindOnlyCopies(ctx context.Context) error {
 	return d.corrupt.clearReturned(ctx)
 }
 
+// lostAnyPack reports whether the index may have blocks in missing packs, recorded or not.
+func (d *Disks) lostAnyPack() bool {
+	return d.Loss().Open() || d.loss.Load().missing != nil || d.store.packs.Load().AnyForgotten()
+}
+
 // MoveRetiring moves the packs of the retiring disks to the others, and retires those that it empties.
-// It calls CheckFiles first.
+// It calls CheckFiles first, and fails while that has packs to try again.
 func (d *Disks) MoveRetiring(ctx context.Context) (failed error) {
 	if err := d.CheckFiles(ctx); err != nil {
 		return err
@@ -136,6 +141,9 @@ func (d *Disks) MoveRetiring(ctx context.Context) (failed error) {
 		if err = d.Moved(v, err); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("retire %s: %w", v.Dir, err))
 		}
+	}
+	if packs := d.store.packs.Load(); failed == nil && packs != nil {
+		return packs.StatError()
 	}
 	return failed
 }

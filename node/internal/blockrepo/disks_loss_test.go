@@ -5,6 +5,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -195,6 +196,107 @@ func TestNoUsableDisk(t *testing.T) {
 			if text := err.Error(); !strings.Contains(text, "no disk of ipfs.disks is usable") || !strings.Contains(text, "cluster-ctl disks ls") {
 				m.Errorf("block %d: %v", i, err)
 			}
+		}
+	})
+}
+
+// A pack that cannot be examined counts as lost until it can, and keeps its disk from being retired.
+func TestRetirementAfterFailedStat(t *testing.T) {
+	onMachine(t, func(m *machine) {
+		m.open("/a")
+		m.write(4)
+		m.must(m.store.Put(m.Context(), RepoIDKey, []byte("id")))
+		heal := m.failOn("/a", func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpStat && strings.HasSuffix(op.Path, diskset.PackSuffix) {
+				return syscall.EIO
+			}
+			return nil
+		})
+		for range 2 {
+			m.open("/a", "/b")
+			m.wait()
+			m.wait() // the retries must not fence the disk
+			m.expectLost(4)
+			if err := m.retire("/a"); err == nil || !strings.Contains(m.expect("/a", api.DiskRetiring).Detail, "--force") {
+				m.Fatalf("the retirement ends with %v", err)
+			}
+		}
+		heal()
+		m.must(m.disks.MoveRetiring(m.Context()))
+		m.expect("/a", api.DiskRetired)
+		m.settle()
+		m.expectLost(0)
+	})
+}
+
+// A disk may return with packs that the catalog does not have on it.
+func TestEvacuationChecksFiles(t *testing.T) {
+	onMachine(t, func(m *machine) {
+		m.open("/a", "/b")
+		m.write(16)
+		m.open(threeDisks...)
+		m.unmount("/b")
+		m.settle()
+		m.settle()
+		m.unmount("/a")
+		m.disks.Check()
+		synctest.Wait()
+		movePacks(m.T, m.mem, "/away-b", "/away-a")
+		m.mount("/a", "/a")
+		m.must(errors.Join(m.disks.Use(m.Context(), "/a"), m.disks.Retire("/a", false)))
+		m.must(m.store.packs().Evacuate(m.Context(), m.disks.Retiring()[0], m.store.Corrupt()))
+		if m.packBytes("/a") > 0 {
+			m.Error("packs are left")
+		}
+	})
+}
+
+// Lost blocks may use the space for repairs even if they were too many to record.
+func TestUnrecordedLossOnFullPeer(t *testing.T) {
+	onMachine(t, func(m *machine) {
+		m.open("/a")
+		m.write(8)
+		m.room["/b"] = 1
+		m.open("/a", "/b")
+		m.store.corrupt.limit = 2
+		m.store.space.Enforce()
+		m.unmount("/a")
+		m.settle()
+		putBatch := func(blocks ...int) error {
+			batch, err := m.store.Batch(m.Context())
+			m.must(err)
+			for _, i := range blocks {
+				key, data := numbered(i)
+				m.must(batch.Put(m.Context(), key, data))
+			}
+			return batch.Commit(m.Context())
+		}
+		m.expectCode(putBatch(0, 1, 8), api.CodeNoSpace)
+		m.must(putBatch(m.absent()[2:]...))
+		for _, i := range m.absent() {
+			m.put(i)
+		}
+		m.expectLost(0)
+	})
+}
+
+// Older copies are found for lost blocks without a record, and the index is not scanned once none is lost.
+func TestOnlyCopiesOfUnrecordedLoss(t *testing.T) {
+	onMachine(t, func(m *machine) {
+		m.loseNewerCopies()
+		m.settle()
+		for i := range m.blocks {
+			key, _ := numbered(i)
+			m.must(m.store.corrupt.clear(m.Context(), false, key))
+		}
+		m.open(threeDisks...)
+		for range 2 {
+			m.must(m.disks.FindOnlyCopies(m.Context()))
+			m.expectLost(0)
+		}
+		scans := m.store.IndexScans()
+		if m.must(m.disks.FindOnlyCopies(m.Context())); m.store.IndexScans() != scans {
+			m.Error("the index was scanned")
 		}
 	})
 }

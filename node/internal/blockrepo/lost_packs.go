@@ -17,12 +17,13 @@ import (
 // loss is what Reconcile last knew about missing packs. The packs stay in the catalog until their pins are
 // found, so the next start, also of an earlier release, finds the same loss.
 type loss struct {
-	losses   uint64        // diskset.Set.Losses at that time
-	serial   uint64        // counts the values of this type
-	missing  *pack.Missing // nil if no block is lost, or if pending
-	pending  bool          // packs were missing at start, and Reconcile has yet to run
-	recorded bool          // every lost block was put in CorruptBlocks
-	searched atomic.Bool
+	losses    uint64        // diskset.Set.Losses at that time
+	serial    uint64        // counts the values of this type
+	missing   *pack.Missing // nil if no block is lost, or if pending
+	pending   bool          // packs were missing at start, and Reconcile has yet to run
+	recorded  bool          // every lost block was put in CorruptBlocks
+	inherited bool          // blocks were recorded as lost at start; earlier releases forget the packs before the pins are found
+	searched  atomic.Bool
 }
 
 // checkForeignPacks compares the files with the catalog before the store is used, if the database and the
@@ -35,13 +36,27 @@ func (s *hybridStore) checkForeignPacks(ctx context.Context) error {
 }
 
 // lossAtStart returns the value of Disks.loss before the first Reconcile.
-func (s *hybridStore) lossAtStart() *loss {
+func (s *hybridStore) lossAtStart(corrupt *CorruptBlocks) *loss {
 	packs := s.packs.Load()
 	if packs == nil {
 		return &loss{serial: 1}
 	}
 	missing, err := packs.FindMissing()
-	return &loss{serial: 1, losses: missing.Losses, pending: err != nil || missing.Len() > 0}
+	inherited := corrupt != nil && corrupt.anyFromMissingPack()
+	return &loss{serial: 1, losses: missing.Losses, pending: err != nil || missing.Len() > 0 || inherited, inherited: inherited}
+}
+
+// anyFromMissingPack reports whether a record may have reasonLost.
+func (d *CorruptBlocks) anyFromMissingPack() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	others := 0
+	for _, why := range d.reasons {
+		if why == reasonLostNeeded {
+			others++
+		}
+	}
+	return d.lost > others
 }
 
 // CheckFiles is pack.Store.CheckFiles.
@@ -68,6 +83,22 @@ func (l *loss) state(losses uint64) packloss.State {
 		return packloss.State{Epoch: l.serial + losses, ID: l.missing.ID}
 	}
 	return packloss.State{}
+}
+
+// Unchecked implements packloss.Source.
+func (d *Disks) Unchecked() (epoch uint64) {
+	if packs := d.store.packs.Load(); packs == nil || !packs.AnyPresumed() {
+		return 0
+	}
+	return d.loss.Load().serial + d.Losses()
+}
+
+// FileLacks is pack.Store.FileLacks.
+func (d *Disks) FileLacks(c cid.Cid) (bool, error) {
+	if d.Unchecked() == 0 {
+		return false, nil
+	}
+	return d.store.packs.Load().FileLacks(Key(c))
 }
 
 // LossChanged implements packloss.Source.
@@ -162,8 +193,8 @@ func (d *Disks) Reconcile(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	all, err := d.corrupt.recordLost(ctx, slices.Concat(lost, packs.TakeDropped()))
-	next := &loss{losses: missing.Losses, serial: last.serial + 1}
-	if len(lost) > 0 || unknown != nil { // the search needs neither the list nor the records
+	next := &loss{losses: missing.Losses, serial: last.serial + 1, inherited: last.inherited && !searched}
+	if len(lost) > 0 || next.inherited || unknown != nil { // the search needs neither the list nor the records
 		next.missing, next.recorded = missing, all && len(lost) <= d.corrupt.limit && unknown == nil && err == nil
 	} else {
 		err = errors.Join(err, missing.Forget())

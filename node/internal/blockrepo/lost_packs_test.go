@@ -69,11 +69,11 @@ func TestLostPacks(t *testing.T) {
 			}
 			disks := reopen().disks
 			disks.Searched(disks.Loss())
-			if must(t, disks.Reconcile(ctx)); reopen().disks.Loss().Open() {
-				t.Error("the loss is reported again after its search")
+			if must(t, disks.Reconcile(ctx)); disks.Loss().Open() || reopen().disks.loss.Load().missing.Len() > 0 {
+				t.Error("the packs are reported again after their search") // only their records open one at each start
 			}
 			movePacks(t, fs, "/away", dbPath+packsSuffix)
-			if d := reopen(); len(d.List()) > 0 {
+			if d := reopen(); len(d.List()) > 0 || reopen().disks.Loss().Open() {
 				t.Errorf("%d blocks are gone, and their packs are back", len(d.List()))
 			}
 			if err := s.Close(); err != nil {

@@ -61,6 +61,9 @@ func (g guardedFS) Remove(name string) error {
 
 func (g guardedFS) Stat(name string) (vfs.FileInfo, error) {
 	info, err := call(g.v, func() (vfs.FileInfo, error) { return g.FS.Stat(name) })
+	if errors.Is(err, syscall.EIO) && g.v.badSectors.add(name, -1) {
+		return info, cmp.Or(g.v.Verify(), err)
+	}
 	return info, g.v.afterRead(err)
 }
 

@@ -21,6 +21,8 @@ const (
 	// placePrefix starts the keys that say where each of these files was last seen: its size or asRecorded,
 	// then the ID of its disk. Earlier releases neither write nor delete them.
 	placePrefix = IndexPrefix + "@"
+	// forgottenKey exists while the index may refer to absent files that the catalog no longer lists.
+	forgottenKey = IndexPrefix + "?"
 )
 
 // Special values of a pack's length or size.

@@ -16,15 +16,67 @@ import (
 // CheckFiles compares the catalog with the directories of the disks that have opened since its last call.
 // Until then, a missing or truncated pack counts as complete, and one that the catalog lacks is ignored.
 // It signals diskset.Set.Changed for each difference. Compaction waits for it.
+// A pack whose Stat has an I/O error counts as absent, and each call tries it again.
 func (s *Store) CheckFiles(ctx context.Context) error {
-	if len(s.uncheckedVolumes()) == 0 {
+	if len(s.uncheckedVolumes()) == 0 && s.StatError() == nil {
 		return nil
 	}
 	unlock, err := s.lockCompaction(ctx) // calls checkFiles
-	if err == nil {
-		unlock()
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	for v, failed := range s.failedStats() {
+		if err := s.statFiles(ctx, v, failed.numbers); err != nil && !v.Fenced() {
+			return err
+		}
+	}
+	return nil
+}
+
+// diskFile is a pack on the disk with an ID. Unlike a volume, the ID outlasts a stall.
+type diskFile struct {
+	disk   string
+	number uint64
+}
+
+// statFailures is the packs of a volume whose last Stat had an I/O error, and one of these errors.
+type statFailures struct {
+	numbers []uint64
+	err     error
+}
+
+func (s *Store) failedStats() map[*diskset.Volume]statFailures {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	failed := map[*diskset.Volume]statFailures{}
+	for f, err := range s.statFailed {
+		for _, v := range s.volumes {
+			if v.ID == f.disk && v.Ready() && !v.Fenced() {
+				failed[v] = statFailures{append(failed[v].numbers, f.number), err}
+			}
+		}
+	}
+	return failed
+}
+
+// StatError returns an error if CheckFiles has packs to try again.
+func (s *Store) StatError() (err error) {
+	for _, failed := range s.failedStats() {
+		err = errors.Join(err, failed.err)
 	}
 	return err
+}
+
+// noteStat remembers an I/O error of Stat, or forgets it after any other result.
+func (s *Store) noteStat(v *diskset.Volume, number uint64, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if f := (diskFile{v.ID, number}); errors.Is(err, syscall.EIO) {
+		s.statFailed[f] = err
+	} else {
+		delete(s.statFailed, f)
+	}
 }
 
 func (s *Store) uncheckedVolumes() []*diskset.Volume {
@@ -61,6 +113,7 @@ func (s *Store) checkFiles(ctx context.Context) error {
 		defer s.mu.Unlock()
 		if !v.Fenced() {
 			s.unchecked[v.ID] = nil
+			delete(s.presumed, v)
 		}
 		return nil
 	})
@@ -116,19 +169,22 @@ func (s *Store) statFiles(ctx context.Context, v *diskset.Volume, numbers []uint
 		known := s.sealed[number].on == v
 		s.mu.RUnlock()
 		if !known && s.isInUse(v, number) {
+			s.noteStat(v, number, nil)
 			continue
 		}
 		size := int64(absent)
-		if info, err := v.FS.Stat(pathOn(v, number)); err == nil {
+		info, err := v.FS.Stat(pathOn(v, number))
+		if err == nil {
 			size = info.Size()
 		} else if !errors.Is(err, os.ErrNotExist) && !(errors.Is(err, syscall.EIO) && s.atOpen.Load() == nil && v.Ready()) {
 			return fmt.Errorf("stat pack: %w", err) // a disk that is being indexed must not skip an unreadable pack
-		} else if !known {
-			continue
 		}
-		if err := s.setSize(v, number, size); err != nil {
-			return err
+		if known || size != absent {
+			if err := s.setSize(v, number, size); err != nil {
+				return err
+			}
 		}
+		s.noteStat(v, number, err)
 	}
 	return nil
 }

@@ -26,6 +26,9 @@ type Corruption interface {
 // nil once the volume has no packs. A block that cannot be read is recorded in corrupt, and its pack stays
 // until the block has been written again or deleted.
 func (s *Store) Evacuate(ctx context.Context, v *diskset.Volume, corrupt Corruption) error {
+	if err := s.CheckFiles(ctx); err != nil {
+		return err
+	}
 	if err := s.sealAll(ctx); err != nil {
 		return err
 	}
@@ -33,6 +36,9 @@ func (s *Store) Evacuate(ctx context.Context, v *diskset.Volume, corrupt Corrupt
 	defer writer.End()
 	ctx = writer.In(ctx)
 	e := &evacuation{store: s, from: v, corrupt: corrupt, unscanned: map[uint64]bool{}}
+	if err := s.failedStats()[v].err; err != nil {
+		e.kept = fmt.Errorf("%w; if other peers have its blocks, retire the disk with --force", err)
+	}
 	e.rescan()
 	packs, seen, err := s.survey(ctx, func(_ uint64, on *diskset.Volume) bool { return on == v })
 	if err != nil {

@@ -106,7 +106,7 @@ func (m *Missing) Forget() (err error) {
 		switch {
 		case s.sizeOfFile(number) != length: // it has returned
 		case length == absent:
-			err = errors.Join(err, batch.Delete(fileKey(number), nil))
+			err = errors.Join(err, batch.Delete(fileKey(number), nil), batch.Set([]byte(forgottenKey), nil, nil))
 		default:
 			err = errors.Join(err, batch.Set(fileKey(number), encodeLength(length), nil))
 		}
@@ -118,4 +118,20 @@ func (m *Missing) Forget() (err error) {
 		return fmt.Errorf("record missing or truncated packs in the index: %w", err)
 	}
 	return nil
+}
+
+// AnyForgotten reports whether the index may have blocks in absent packs that FindMissing no longer returns.
+func (s *Store) AnyForgotten() bool {
+	found, err := s.hasKey([]byte(forgottenKey))
+	return found || err != nil
+}
+
+// clearForgotten resets AnyForgotten after a scan that saw no lost block, unless more was lost since it began.
+func (s *Store) clearForgotten(seen lossState) error {
+	s.catalogMu.Lock()
+	defer s.catalogMu.Unlock()
+	if seen.losses != s.disks.Losses() {
+		return nil
+	}
+	return s.index.Delete([]byte(forgottenKey), pebble.NoSync)
 }

@@ -25,8 +25,11 @@ func (s *Store) FindOnlyCopies(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if !seen.anyLost {
+		return s.clearForgotten(seen)
+	}
 	for _, u := range packs {
-		if seen.anyLost && u.size-u.used > int64(len(header)) && ctx.Err() == nil {
+		if u.size-u.used > int64(len(header)) && ctx.Err() == nil {
 			_ = s.reindexOnlyCopies(u.file) // release tries an unreadable pack again before it removes it
 		}
 	}

@@ -21,11 +21,17 @@ type attached struct {
 	atOpen    atomic.Pointer[catalog] // shared by the disks that Open attaches; nil afterwards
 	// unchecked has, by disk ID, the volume that awaits CheckFiles, or nil once that is done. Store.mu guards it.
 	unchecked map[string]*diskset.Volume
+	// presumed has the volumes whose packs are known only from the catalog, each with those that FileLacks
+	// has found complete. Store.mu guards it.
+	presumed map[*diskset.Volume]map[uint64]bool
+	// statFailed has the packs that count as absent because of an I/O error. Store.mu guards it.
+	statFailed map[diskFile]error
 }
 
 // attachAll makes the packs of the repository and of all working disks readable.
 func (s *Store) attachAll() error {
 	s.unchecked = map[string]*diskset.Volume{}
+	s.presumed, s.statFailed = map[*diskset.Volume]map[uint64]bool{}, map[diskFile]error{}
 	c, err := s.readCatalog()
 	if err != nil {
 		return err
@@ -78,10 +84,16 @@ func (s *Store) attachWith(v *diskset.Volume, indexed []byte, index func([]uint6
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if pending, known := s.unchecked[v.ID]; pending != nil || !known || !v.InGrace() { // a stall changes no file
+	if s.needsCheck(v) {
 		s.unchecked[v.ID] = v
 	}
 	return err
+}
+
+// needsCheck reports whether the files of a volume that is opening may differ from the catalog. The caller holds mu.
+func (s *Store) needsCheck(v *diskset.Volume) bool {
+	pending, known := s.unchecked[v.ID]
+	return pending != nil || !known || !v.InGrace() // a stall changes no file
 }
 
 // addCatalogued adds a volume to the store, with the packs that the catalog has on it.
@@ -100,6 +112,9 @@ func (s *Store) addCatalogued(v *diskset.Volume) (c *catalog, err error) {
 		if on := s.sealed[f.number].on; on == nil || on.Fenced() {
 			s.sealed[f.number], bytes = sealedFile{v, f.size}, bytes+f.size
 		}
+	}
+	if len(c.byDisk[v.ID])+len(c.unplaced) > 0 && s.needsCheck(v) {
+		s.presumed[v] = map[uint64]bool{}
 	}
 	v.Bytes.Store(bytes)
 	s.volumes = append(s.volumes, v)
@@ -167,6 +182,7 @@ func (s *Store) dropFenced() {
 	defer s.mu.Unlock()
 	s.volumes = slices.DeleteFunc(s.volumes, (*diskset.Volume).Fenced)
 	maps.DeleteFunc(s.sealed, func(_ uint64, f sealedFile) bool { return f.on.Fenced() })
+	maps.DeleteFunc(s.presumed, func(v *diskset.Volume, _ map[uint64]bool) bool { return v.Fenced() })
 	open := map[uint64]bool{}
 	s.unsynced = slices.DeleteFunc(s.unsynced, func(f *file) bool {
 		if f.on.Fenced() {

@@ -39,29 +39,28 @@ type LossSearch struct {
 	node    Node
 	logger  *slog.Logger
 
-	source    atomic.Pointer[packloss.Source] // nil if the node is none
-	inherited bool                            // an earlier release has recorded lost blocks; see Attach
-	position  atomic.Pointer[lossPosition]
-	urgent    chan string                // pins whose status was requested and could not be confirmed
-	intact    *lru.Cache[string, intact] // pins that were searched ahead of the position
+	source   atomic.Pointer[packloss.Source] // nil if the node is none
+	position atomic.Pointer[lossPosition]
+	urgent   chan string                // pins whose status was requested and could not be confirmed
+	intact   *lru.Cache[string, intact] // pins that were searched ahead of the position
 }
 
 // lossPosition is the progress of a search. A search begins where the last one stopped and wraps around, so
 // that a disk that keeps failing and returning does not keep it from reaching every pin.
+// Only After survives a restart, because a pin that was passed may have relied on a disk that was back for a while.
 type lossPosition struct {
-	ID      string `json:"loss,omitempty"`  // see packloss.State; empty between searches
-	From    []byte `json:"from,omitempty"`  // the search began after this key, and ends with it
-	After   []byte `json:"after,omitempty"` // last pin searched
-	Wrapped bool   `json:"wrapped,omitempty"`
+	After []byte `json:"after,omitempty"` // last pin searched
 
-	epoch uint64 // 0 if the position is from an earlier process
+	from    []byte // the search began after this key, and ends with it
+	wrapped bool
+	epoch   uint64 // 0 if the position is from an earlier process
 }
 
 func (p *lossPosition) passed(key string) bool {
-	if p.Wrapped {
-		return key > string(p.From) || key <= string(p.After)
+	if p.wrapped {
+		return key > string(p.from) || key <= string(p.After)
 	}
-	return key > string(p.From) && key <= string(p.After)
+	return key > string(p.from) && key <= string(p.After)
 }
 
 // NewLossSearch returns a LossSearch. It does nothing before Attach.
@@ -86,11 +85,6 @@ func (l *LossSearch) Attach(source packloss.Source) error {
 	}
 	l.position.Store(&saved)
 	l.source.Store(&source)
-	// Earlier releases forget a missing pack once its blocks are recorded, and leave these to the Scrubber.
-	if text == "" && len(l.node.Damaged()) == len(source.Corrupt()) {
-		return l.save(saved, false)
-	}
-	l.inherited = text == "" && !source.Loss().Open()
 	return nil
 }
 
@@ -105,18 +99,19 @@ type corruptOnly struct {
 func (l *LossSearch) CorruptOnly() Node { return corruptOnly{l.node, l} }
 
 func (n corruptOnly) Damaged() []cid.Cid {
-	if source := n.search.source.Load(); source != nil && !n.search.inherited {
+	if source := n.search.source.Load(); source != nil {
 		return (*source).Corrupt()
 	}
 	return n.Node.Damaged()
 }
 
-func (l *LossSearch) save(p lossPosition, durable bool) error {
+// save makes the position and the requeued pins durable.
+func (l *LossSearch) save(p lossPosition) error {
 	text, err := json.Marshal(p)
 	if err != nil {
 		return err
 	}
-	return l.records.SetProgress(string(text), durable)
+	return l.records.SetProgress(string(text), true)
 }
 
 // Run searches after each loss until ctx is cancelled, and then returns nil. Any error comes from the records.
@@ -145,9 +140,10 @@ var errInterrupted = errors.New("the search was cancelled, or the loss has chang
 type LossView struct {
 	packloss.State
 	*LossSearch
-	source  packloss.Source
-	at      *lossPosition
-	inOrder bool // the position covers the pins that are searched, so they need no entry in intact
+	source    packloss.Source
+	at        *lossPosition
+	unchecked uint64 // see packloss.Source.Unchecked
+	inOrder   bool   // the position covers the pins that are searched, so they need no entry in intact
 }
 
 // View returns the current state without disk access.
@@ -156,7 +152,7 @@ func (l *LossSearch) View() LossView {
 	if source == nil {
 		return LossView{}
 	}
-	return LossView{LossSearch: l, source: *source, at: l.position.Load(), State: (*source).Loss()}
+	return LossView{LossSearch: l, source: *source, at: l.position.Load(), unchecked: (*source).Unchecked(), State: (*source).Loss()}
 }
 
 func (v LossView) interrupted(ctx context.Context) error {
@@ -166,23 +162,15 @@ func (v LossView) interrupted(ctx context.Context) error {
 	return nil
 }
 
-// search begins, resumes or abandons the search, as the state requires.
+// search passes all pins once, if the state has an ID.
 func (v LossView) search(ctx context.Context) error {
-	at := *v.at
-	if v.ID == "" && (v.Open() || at.ID == "") {
+	if v.ID == "" {
 		return nil
 	}
-	if at.ID != v.ID || at.epoch != 0 {
-		at = lossPosition{ID: v.ID, From: at.After, After: at.After}
-	}
-	if !v.Open() {
-		v.position.Store(&at)
-		return v.save(at, false)
-	}
-	if err := errors.Join(v.save(at, false), v.records.BeginSearch(ctx)); err != nil || ctx.Err() != nil {
+	if err := v.records.BeginSearch(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
-	at.epoch = v.Epoch
+	at := lossPosition{After: v.at.After, from: v.at.After, epoch: v.Epoch}
 	v.position.Store(new(at))
 	v.logger.Warn("packs are missing; searching for the pins that need their blocks", "pins", v.records.Size().Pins)
 	began, pace := time.Now(), v.newPace()
@@ -196,7 +184,7 @@ func (v LossView) search(ctx context.Context) error {
 	if err := v.searchFrom(ctx, at, pace); err != nil {
 		return err
 	}
-	if err := v.checkpoint(ctx, lossPosition{}); err != nil {
+	if err := v.finish(ctx); err != nil {
 		return err
 	}
 	v.source.Searched(v.State)
@@ -219,11 +207,11 @@ func (v LossView) searchFrom(ctx context.Context, at lossPosition, pace packloss
 	v.inOrder = true
 	for savedAt := time.Now(); ; {
 		page, err := v.records.Pinned(string(at.After))
-		if err != nil || len(page) == 0 && at.Wrapped {
+		if err != nil || len(page) == 0 && at.wrapped {
 			return err
 		}
 		if len(page) == 0 {
-			at.After, at.Wrapped = nil, true
+			at.After, at.wrapped = nil, true
 		}
 		for _, pin := range page {
 			if at.passed(pin.Key) || v.source.Repaired() {
@@ -234,7 +222,7 @@ func (v LossView) searchFrom(ctx context.Context, at lossPosition, pace packloss
 			}
 			at.After = []byte(pin.Key)
 			if v.position.Store(new(at)); time.Since(savedAt) >= saveInterval {
-				if savedAt, err = time.Now(), v.checkpoint(ctx, at); err != nil {
+				if savedAt, err = time.Now(), v.save(at); err != nil {
 					return err
 				}
 			}
@@ -242,16 +230,16 @@ func (v LossView) searchFrom(ctx context.Context, at lossPosition, pace packloss
 	}
 }
 
-// checkpoint makes the position and the requeued pins durable. It syncs the node first, because a pin may be
+// finish makes the result of the search durable. It syncs the node first, because a pin may be
 // complete only through blocks that another has just fetched.
-func (v LossView) checkpoint(ctx context.Context, at lossPosition) error {
+func (v LossView) finish(ctx context.Context) error {
 	for {
 		failed := v.source.Sync(ctx)
 		if err := v.interrupted(ctx); err != nil {
 			return err
 		}
 		if worker.Report(ctx, failed); failed == nil {
-			return v.save(at, true)
+			return v.save(lossPosition{})
 		}
 		backoff.Sleep(ctx, retryDelay)
 	}

@@ -1,6 +1,7 @@
 package scrub
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -19,10 +20,14 @@ type intact struct {
 	mode  api.PinMode
 }
 
+// ConfirmsAll reports whether every pinned record can be relied on.
+func (v LossView) ConfirmsAll() bool { return !v.Open() && v.unchecked == 0 }
+
 // Confirms reports whether a pinned record, which was read after the view was taken, can be relied on. If the search
-// has not passed the pin, its blocks are looked up now. When ctx ends, the answer is no and the pin is searched next.
+// has not passed the pin, or some packs are unchecked, its blocks are looked up now. When ctx ends,
+// the answer is no and the pin is searched next.
 func (v LossView) Confirms(ctx context.Context, root cid.Cid, mode api.PinMode) bool {
-	if !v.Open() || v.at.epoch == v.Epoch && v.at.passed(root.KeyString()) {
+	if v.ConfirmsAll() || v.unchecked == 0 && v.at.epoch == v.Epoch && v.at.passed(root.KeyString()) {
 		return true
 	}
 	complete, err := v.complete(ctx, root, mode, nil)
@@ -37,7 +42,7 @@ func (v LossView) Confirms(ctx context.Context, root cid.Cid, mode api.PinMode) 
 
 // complete is packloss.Source.Complete with a cache.
 func (v LossView) complete(ctx context.Context, root cid.Cid, mode api.PinMode, pace packloss.Pace) (bool, error) {
-	key, want := root.KeyString(), intact{v.Epoch, mode}
+	key, want := root.KeyString(), intact{cmp.Or(v.Epoch, v.unchecked), mode}
 	if known, _ := v.intact.Get(key); known == want {
 		return true, nil
 	}
@@ -53,7 +58,7 @@ func (l *LossSearch) runUrgent(ctx context.Context) error {
 	for {
 		select {
 		case key := <-l.urgent:
-			if view := l.View(); view.Open() {
+			if view := l.View(); !view.ConfirmsAll() {
 				if err := view.searchPin(ctx, key, view.newPace()); err != nil && !errors.Is(err, errInterrupted) {
 					return err
 				}
