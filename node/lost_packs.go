@@ -24,6 +24,8 @@ func (s lossSource) Complete(ctx context.Context, root cid.Cid, mode api.PinMode
 	if err != nil {
 		return false, err
 	}
+	w.Scratch = s.node.scratch.For(api.DefaultNamespace)
+	defer w.Close()
 	o, ctx, done, err := s.node.ops.begin(ctx, "search a pin for lost blocks")
 	if err != nil {
 		return false, err
@@ -32,7 +34,7 @@ func (s lossSource) Complete(ctx context.Context, root cid.Cid, mode api.PinMode
 	for n := 1; ctx.Err() == nil; n++ {
 		c, more := w.Next()
 		if !more {
-			return true, nil
+			return w.Err() == nil, w.Err()
 		}
 		if lacks, err := s.FileLacks(c); err != nil || lacks { // first, because the check of the files may end in between
 			return false, err
