@@ -2,6 +2,7 @@ package dev
 
 import (
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -24,7 +25,7 @@ func BenchmarkFolder(b *testing.B) {
 	for i := 0; b.Loop(); i++ {
 		b.StopTimer()
 		dir := filepath.Join(b.TempDir(), "folder")
-		writeFiles(b, dir, content(uint64(i), count*size), size)
+		writeFiles(b, dir, io.LimitReader(rand.NewChaCha8([32]byte{byte(i), byte(i >> 8)}), count*size), size)
 		b.StartTimer()
 		began, cpu := time.Now(), cpuTimer(b)
 		err := c.AddPaths(b.Context(), client.Files{Paths: []string{dir}, Recursive: true}, params, func(api.AddedOutput) error { return nil })
