@@ -45,7 +45,7 @@ func readUnchanged(file *os.File, read func() error) (fs.FileInfo, error) {
 	if !before.Mode().IsRegular() {
 		return before, read()
 	}
-	old := inodeOf(file)
+	old := inodeOf(file, before)
 	if err := read(); err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func readUnchanged(file *os.File, read func() error) (fs.FileInfo, error) {
 	if err != nil {
 		return nil, ReadError(err)
 	}
-	now := inodeOf(file) // losing a name also sets the change time, but leaves the content whole
+	now := inodeOf(file, after) // losing a name also sets the change time, but leaves the content whole
 	if after.Size() != before.Size() || !after.ModTime().Equal(before.ModTime()) || now.links == old.links && now.changed != old.changed {
 		return nil, changedError(file.Name())
 	}

@@ -4,4 +4,4 @@ package filetree
 
 import "os"
 
-func inodeOf(*os.File) inode { return inode{} }
+func inodeOf(*os.File, os.FileInfo) inode { return inode{} }

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && !linux
 
 package filetree
 
@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func inodeOf(file *os.File) inode {
+func inodeOf(file *os.File, _ os.FileInfo) inode {
 	var stat unix.Stat_t
 	if unix.Fstat(int(file.Fd()), &stat) != nil {
 		return inode{}

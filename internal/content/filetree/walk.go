@@ -146,7 +146,7 @@ func (w *walker) visit(ctx context.Context, at, name string, mode fs.FileMode) e
 		}
 		return w.Symlink(name, target)
 	case mode.IsRegular():
-		file, err := os.Open(at)
+		file, err := openRegular(at)
 		if err != nil {
 			return w.unreadable(at, err)
 		}
