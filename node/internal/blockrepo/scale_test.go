@@ -128,6 +128,9 @@ func (r *countedRepo) compactATenth(files int) {
 	r.must(r.hybrid.CollectGarbage(WithFullCompaction(r.Context())))
 	work, freed, scans := r.fs.Counts("/a"), size-r.store.packs().Bytes(), r.store.IndexScans()-scans
 	r.Logf("compaction: %d index scans, %d of %d bytes freed, %+v", scans, freed, size, work)
+	index, err := r.hybrid.db.DB.EstimateDiskUsage([]byte("packed/"), []byte("packed0"))
+	r.must(err)
+	r.Logf("index: %d bytes a block", int(index)/(files-files/every)/100)
 	if scans != 1 || freed < size/every*3/4 || uint64(work.BytesRead) > 4*freed {
 		r.Error("compaction must scan the index once, and read only the packs with garbage")
 	}
