@@ -299,7 +299,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 		return nil, errors.Join(err, repo.Close())
 	}
 	// Cancel this context if NewNode fails, because NewNode leaves a goroutine waiting for it.
-	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
+	lifetime, cancel := context.WithCancel(context.Background()) // Kubo leaks it, and the values of closing refer to the peer
 	names := ipnssync.NewNames(n.ipnsCluster())
 	extended := extendedRepo{Repo: repo, names: names, provide: n.config.Provide, denied: n.config.Denied,
 		serves: n.denylistFilter(), members: n.membersOf(repo.store), relay: n.relay, seams: n.seams, cycle: n.reprovideCycle(repo.store)}
