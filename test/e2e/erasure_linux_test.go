@@ -151,12 +151,14 @@ type space struct{ length, allocated int64 }
 // databaseLogs is the entry of spaceOf for the write-ahead logs of all databases.
 const databaseLogs = "write-ahead-logs"
 
-// spaceOf sums all files in the peers' data directories by their first two directories.
+// spaceOf sums all files in the peers' data directories by their first two directories. The length of a log
+// leaves out the zeros at its end, which are in preallocated space.
 func spaceOf(t *testing.T, peers []*fixture.Peer) map[string]space {
 	parts := map[string]space{}
 	for _, p := range peers {
 		for line := range strings.Lines(p.Shell(`cd "$CLUSTER_DIR"; find . -ignore_readdir_race -type f \
-			\( -name '[0-9]*.log' -printf '%s %b ` + databaseLogs + `\n' -o -printf '%s %b %h\n' \) | cut -d/ -f1-3`)) {
+			\( -name '[0-9]*.log' -exec perl -0777 -e '$_ = reverse scalar <>; s/^\0+//; print length' {} \; \
+			-printf ' %b ` + databaseLogs + `\n' -o -printf '%s %b %h\n' \) | cut -d/ -f1-3`)) {
 			var length, sectors int64
 			var dir string
 			if _, err := fmt.Sscan(line, &length, &sectors, &dir); err != nil {
