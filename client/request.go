@@ -200,14 +200,18 @@ const httpsRequiredBody = "Client sent an HTTP request to an HTTPS server."
 
 // tryTwice is like try, but repeats a GET once if the connection closed before the response, as
 // when the peer or a proxy has just closed it as idle. net/http does that only on reused
-// connections, and writes are retried by do.
+// connections. It repeats a write only if that was not sent; do retries the others.
 func (s *sender) tryTwice(ctx context.Context, t target, k call, key string) (resp *http.Response, sent bool, err error) {
 	resp, sent, err = s.try(ctx, t, k, key)
 	var apiErr *api.Error
-	if err == nil || !sent || k.method != http.MethodGet || ctx.Err() != nil || errors.Is(err, errTimeout) || errors.As(err, &apiErr) {
+	if err == nil || ctx.Err() != nil || errors.Is(err, errTimeout) || errors.As(err, &apiErr) {
 		return resp, sent, err
 	}
-	return s.try(ctx, t, k, key)
+	const closedIdle = "server closed idle connection" // net/http does not export this error
+	if sent && k.method == http.MethodGet || !sent && !k.bodyConsumed() && strings.HasSuffix(err.Error(), closedIdle) {
+		return s.try(ctx, t, k, key)
+	}
+	return resp, sent, err
 }
 
 // try sends a call to one peer. An *api.Error is the peer's response; any other error means that
