@@ -17,7 +17,6 @@ import (
 	"github.com/greatroar/blobloom"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/fencefs"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
@@ -105,7 +104,7 @@ func (t *Table) admit(n int) error {
 		time.Sleep(compactionPoll)
 	}
 	// The floor is below that of blocks, so that a peer that is full of them can still check and repair its pins.
-	if disk, err := t.fs.GetDiskUsage(t.path); err == nil && disk.AvailBytes < uint64(n)+max(reserve.MinFree, reserve.Headroom(disk.TotalBytes)/2) {
+	if disk, err := t.fs.GetDiskUsage(t.path); err == nil && disk.AvailBytes < uint64(n)+keepFree(disk.TotalBytes) {
 		return syscall.ENOSPC
 	}
 	t.credit += n
