@@ -3,14 +3,16 @@ package client
 import (
 	"errors"
 	"net/http"
+	"net/http/httptrace"
 	"testing"
 )
 
 // closesFirst fails its first request as net/http does if a new connection ends before it is used.
 type closesFirst struct{ calls int }
 
-func (c *closesFirst) RoundTrip(*http.Request) (*http.Response, error) {
+func (c *closesFirst) RoundTrip(r *http.Request) (*http.Response, error) {
 	if c.calls++; c.calls == 1 {
+		httptrace.ContextClientTrace(r.Context()).GotConn(httptrace.GotConnInfo{})
 		return nil, errors.New("http: server closed idle connection")
 	}
 	return &http.Response{StatusCode: http.StatusNoContent, Body: http.NoBody}, nil

@@ -202,13 +202,14 @@ const httpsRequiredBody = "Client sent an HTTP request to an HTTPS server."
 // when the peer or a proxy has just closed it as idle. net/http does that only on reused
 // connections. It repeats a write only if that was not sent; do retries the others.
 func (s *sender) tryTwice(ctx context.Context, t target, k call, key string) (resp *http.Response, sent bool, err error) {
-	resp, sent, err = s.try(ctx, t, k, key)
+	var connected atomic.Bool
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
+	resp, sent, err = s.try(httptrace.WithClientTrace(ctx, trace), t, k, key)
 	var apiErr *api.Error
 	if err == nil || ctx.Err() != nil || errors.Is(err, errTimeout) || errors.As(err, &apiErr) {
 		return resp, sent, err
 	}
-	const closedIdle = "server closed idle connection" // net/http does not export this error
-	if sent && k.method == http.MethodGet || !sent && !k.bodyConsumed() && strings.HasSuffix(err.Error(), closedIdle) {
+	if sent && k.method == http.MethodGet || !sent && connected.Load() && !k.bodyConsumed() {
 		return s.try(ctx, t, k, key)
 	}
 	return resp, sent, err
