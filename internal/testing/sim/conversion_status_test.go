@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/proof"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
+	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
 // expectPinnedFor fails unless a namespace sees two complete copies at all times.
@@ -57,8 +58,21 @@ func TestShardedAddDoesNotWaitForWholeCopies(t *testing.T) {
 	simulate(t, Options{Peers: 4, WriteDelay: time.Second}, func(c *Cluster) {
 		d := c.newAddedDAG()
 		d.add(api.DefaultNamespace, api.PinOptions{Erasure: "2+1"})
+		adding, endAdd := context.WithTimeout(context.Background(), 30*time.Second)
+		defer endAdd()
+		for _, p := range c.Peers() {
+			p.fault.Store(new(func(op fake.Op) error {
+				if op.Name == "fetch" && op.Cid == d.root.Cid { // or the add's own shards could complete the whole copies first
+					<-adding.Done()
+				}
+				return nil
+			}))
+		}
 		c.must(d.requestForm(ops.ToWhole, ""))
 		added := d.add("other", api.PinOptions{Erasure: "2+1"})
+		if adding.Err() != nil {
+			t.Error("the add has waited for the whole copies")
+		}
 		if root, _ := d.stored(); added.Copies != 2 || root.Sharding == nil {
 			t.Errorf("the add returns with %d copies and the form %+v", added.Copies, root.Sharding)
 		}
