@@ -42,7 +42,7 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 	case !params.Progress || forwarded.Likely(r):
 		// No client is watching progress, so buffer the response. A failure then gets its own HTTP status,
 		// and clients and proxies that read only after sending work too.
-		out.hold = true
+		out.hold, out.duplex = true, out.mark && r.ProtoAtLeast(1, 1) && !forwarded.Likely(r)
 	}
 	out.spill = true
 	out.header = func(h http.Header) {

@@ -1,6 +1,7 @@
 package restapi_test
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"mime/multipart"
@@ -10,8 +11,10 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/restapi"
@@ -81,6 +84,45 @@ func TestSpoolLimitErrors(t *testing.T) {
 	waits.Close()
 	if memory, files := other.Used(); memory != 0 || files != 0 {
 		t.Errorf("%d bytes of memory and %d of files were not given back", memory, files)
+	}
+}
+
+// A directory of millions of files has a longer response than a spool holds.
+func TestAddResponseLongerThanItsBuffer(t *testing.T) {
+	const rounds, lines = 3, 700
+	spools, caughtUp := tempStore(t, spool.Limits{Each: 1 << 20, Small: 1}), make(chan struct{}, rounds)
+	server := serverWith(t, &fake.Service{OnAdd: func(_ *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
+		for i := range uint64(rounds * lines) {
+			if err := emit(api.AddedOutput{Name: strings.Repeat("n", 1000), Cid: cidA, Size: i}); err != nil {
+				return err
+			}
+			if i%lines == lines-1 {
+				select {
+				case <-caughtUp:
+				case <-time.After(time.Minute):
+					return errors.New("the client has not received the lines")
+				}
+			}
+		}
+		return api.Errorf(api.CodeNoSpace, "a late error")
+	}}, spools)
+	rest, err := client.New(client.Config{Addrs: []string{server.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var received uint64
+	contentType, body := upload(1, 1)
+	err = rest.Add(t.Context(), bytes.NewReader(body), contentType, api.NewAddParams(), func(out api.AddedOutput) error {
+		if out.Size != received {
+			t.Errorf("line %d arrives as line %d", out.Size, received)
+		}
+		if received++; received%lines == 0 {
+			caughtUp <- struct{}{}
+		}
+		return nil
+	})
+	if received != rounds*lines || api.CodeOf(err) != api.CodeNoSpace {
+		t.Errorf("%d lines, %v", received, err)
 	}
 }
 

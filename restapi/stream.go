@@ -72,6 +72,7 @@ type streamWriter struct {
 	encoder *encoder
 	mark    bool                // the client asked for a final line that marks the end (endMark)
 	hold    bool                // buffer the entire response
+	duplex  bool                // the client reads while it sends, so hold ends before the buffer is full
 	array   bool                // send one JSON array instead of lines; requires hold
 	spill   bool                // spool lines to a file instead of blocking on a slow client
 	header  func(h http.Header) // optional; called before anything is sent
@@ -102,15 +103,14 @@ func (o *streamWriter) setHeaders() {
 	}
 }
 
-// begin starts streaming. The headers are sent with the first line.
+// begin starts streaming, with the lines that are buffered. The headers are sent with the first line.
 func (o *streamWriter) begin() {
 	if o.lines == nil {
 		o.setHeaders()
-		var spilled *spool.Spool
-		if o.spill {
-			spilled = o.a.spools.New(o.r.Context())
+		if o.spill && o.buffered == nil {
+			o.buffered = o.a.spools.New(o.r.Context())
 		}
-		o.lines = newLineSender(o.w, spilled)
+		o.lines, o.buffered = newLineSender(o.w, o.buffered), nil
 	}
 }
 
@@ -128,6 +128,9 @@ func writeItem[T any](o *streamWriter, value T, encode func(*encoder, T)) error 
 	}
 	if !o.array {
 		e.buf = append(e.buf, '\n')
+	}
+	if o.duplex && o.buffered.HalfFull() { // the other half takes new lines until the client has caught up
+		o.hold = false
 	}
 	if o.hold {
 		if o.buffered == nil {
@@ -263,6 +266,9 @@ type lineSender struct {
 func newLineSender(w http.ResponseWriter, spilled *spool.Spool) *lineSender {
 	l := &lineSender{w: w, spilled: spilled, done: make(chan struct{}), due: true}
 	l.more.L, l.drained.L = &l.mu, &l.mu
+	if spilled.Len() > 0 {
+		l.pending, l.err = readSpool(spilled, nil)
+	}
 	go l.send() // lineSender.close waits for this goroutine
 	return l
 }

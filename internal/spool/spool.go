@@ -150,6 +150,9 @@ func (q *Spool) Len() int64 {
 
 func (q *Spool) len() int64 { return int64(len(q.memory)) + q.to - q.from }
 
+// HalfFull reports whether the unread bytes exceed half of Limits.Each. It is false for a nil Spool.
+func (q *Spool) HalfFull() bool { return q != nil && q.Len() > q.store.limits.Each/2 }
+
 // End marks the end of the data.
 func (q *Spool) End() {
 	q.mu.Lock()
