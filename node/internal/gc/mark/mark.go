@@ -248,6 +248,10 @@ func (m *Set) visited(r Root) bool {
 	return r.Levels != dag.AllLevels && m.visited(Root{Cid: r.Cid})
 }
 
+// A leaf of up to tinyLeafBytes is read again for each block that links to it, so that it takes no memory. That costs
+// as much as Store.IsLeaf, which does not know blocks that are too small for a pack.
+const tinyLeafBytes = 512
+
 // work visits queued CIDs. A visit takes effect at once and entirely, or else its CID is queued again.
 func (m *Set) work(ctx context.Context) {
 	m.mu.Lock()
@@ -260,9 +264,10 @@ func (m *Set) work(ctx context.Context) {
 		}
 		m.reading[s.Root] = true
 		m.mu.Unlock()
-		marks, below, err := m.visit(ctx, s)
+		marks, below, size, err := m.visit(ctx, s)
 		m.mu.Lock()
 		switch {
+		case err == nil && s.Linked && len(marks) == 0 && size <= tinyLeafBytes:
 		case err == nil:
 			m.visits.add(visitKey(s.Root))
 			for _, k := range marks {
@@ -281,19 +286,19 @@ func (m *Set) work(ctx context.Context) {
 	}
 }
 
-// visit returns the marks for a block's links, and those links that need a visit. Leaves need none: asking
+// visit returns the marks for a block's links, those links that need a visit, and the bytes read. Leaves need none: asking
 // IsLeaf again is cheaper than remembering them.
-func (m *Set) visit(ctx context.Context, s step) (marks []key, below []step, err error) {
+func (m *Set) visit(ctx context.Context, s step) (marks []key, below []step, size int, err error) {
 	if !s.Linked && m.isLeaf(ctx, s.Cid) {
-		return nil, nil, nil
+		return nil, nil, 0, nil
 	}
-	links, err := linksOf(ctx, m.store, s.Root)
+	links, size, err := linksOf(ctx, m.store, s.Root)
 	if !s.Complete && isMissing(err) {
 		m.arrivals.Await(s.Cid)
-		links, err = linksOf(ctx, m.store, s.Root) // it may have arrived just before
+		links, size, err = linksOf(ctx, m.store, s.Root) // it may have arrived just before
 	}
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, 0, err
 	}
 	next := step{Root: s.Root, Linked: true}
 	if next.Levels != dag.AllLevels {
@@ -302,7 +307,7 @@ func (m *Set) visit(ctx context.Context, s step) (marks []key, below []step, err
 	distinct := make(map[cid.Cid]bool, len(links)) // a block may repeat one link thousands of times
 	for _, next.Cid = range links {
 		if err := ctx.Err(); err != nil {
-			return nil, nil, err
+			return nil, nil, 0, err
 		}
 		if distinct[next.Cid] {
 			continue
@@ -312,7 +317,7 @@ func (m *Set) visit(ctx context.Context, s step) (marks []key, below []step, err
 			below = append(below, next)
 		}
 	}
-	return marks, below, nil
+	return marks, below, size, nil
 }
 
 func (m *Set) isLeaf(ctx context.Context, c cid.Cid) bool {
@@ -324,15 +329,15 @@ func isMissing(err error) bool {
 	return missing
 }
 
-// linksOf returns the links of a block. A corrupt or missing block is an error, because its links
+// linksOf returns the links and the size of a block. A corrupt or missing block is an error, because its links
 // are unknown. So is an unsupported codec, unless the root is only Wanted: that pin has failed, and
 // nothing below the block was fetched. A block that is invalid under its codec has no links.
-func linksOf(ctx context.Context, store Store, r Root) ([]cid.Cid, error) {
+func linksOf(ctx context.Context, store Store, r Root) (_ []cid.Cid, size int, _ error) {
 	if err := dag.CheckCodec(r.Cid); err != nil {
 		if r.Wanted {
-			return nil, nil
+			return nil, 0, nil
 		}
-		return nil, fmt.Errorf("a pin or MFS entry on this node links to a block that cannot be decoded; "+
+		return nil, 0, fmt.Errorf("a pin or MFS entry on this node links to a block that cannot be decoded; "+
 			"remove it on the node itself ('ipfs pin ls' lists its pins): %w", err)
 	}
 	b, ok := dag.Identity(r.Cid)
@@ -342,16 +347,16 @@ func linksOf(ctx context.Context, store Store, r Root) ([]cid.Cid, error) {
 		var corrupt *blockrepo.CorruptError
 		switch {
 		case blockrepo.IsMissing(err) && !errors.As(err, &corrupt):
-			return nil, &MissingBlockError{r.Cid}
+			return nil, 0, &MissingBlockError{r.Cid}
 		case err != nil:
-			return nil, fmt.Errorf("read block %s: %w", r.Cid, err)
+			return nil, 0, fmt.Errorf("read block %s: %w", r.Cid, err)
 		}
 	}
 	links, err := dag.Links(b)
 	if err != nil && api.CodeOf(err) == api.CodeInvalid {
-		return nil, nil // the block is kept, and has no links
+		return nil, len(b.RawData()), nil // the block is kept, and has no links
 	}
-	return links, err
+	return links, len(b.RawData()), err
 }
 
 // MissingBlockError reports that a block of a pin is missing.

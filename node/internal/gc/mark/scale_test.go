@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/holdfast-ipfs/holdfast/internal/testing/countfs"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/gendag"
@@ -93,6 +94,35 @@ func TestScaleMarkFiles(t *testing.T) {
 	t.Logf("%d blocks: %d bytes of marks in %d runs, %d written, %d read by the sweep", count, stored, len(m.marked.runs), written, read)
 	if stored > int64(9*count) || written > 4*stored || read > stored || len(m.marked.runs) > 3*mergeWidth {
 		t.Error("the marks cost too much")
+	}
+}
+
+// unpackedTrees has leaves of a given size that only a read tells from other blocks.
+type unpackedTrees struct {
+	trees
+	leafBytes int
+}
+
+func (unpackedTrees) IsLeaf(context.Context, cid.Cid) bool { return false }
+
+func (s unpackedTrees) Read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	if s.trees.IsLeaf(ctx, c) {
+		return blocks.NewBlockWithCid(protowire.AppendBytes([]byte{0x0a}, make([]byte, s.leafBytes)), c)
+	}
+	return s.trees.Read(ctx, c)
+}
+
+// Visits take memory. A large leaf needs one, because many blocks may link to it.
+func TestVisitsOfTinyLeavesAreNotKept(t *testing.T) {
+	for size, want := range map[int]bool{16: false, 4096: true} {
+		m := resume(t, scratchOn(vfs.NewMem(), 0), unpackedTrees{trees{func() {}}, size})
+		if err := m.Run(t.Context(), treeRoots(10, 10)); err != nil {
+			t.Fatal(err)
+		}
+		leaf := treeCid(3, 1)
+		if marked, visited := keeps(t, m, leaf), m.visited(Root{Cid: leaf}); !marked || visited != want {
+			t.Errorf("a leaf of %d bytes: marked %t, visit kept %t", size, marked, visited)
+		}
 	}
 }
 
