@@ -185,13 +185,19 @@ func (o *openNode) visitLocal(ctx context.Context, w *dag.Walk, c cid.Cid) (bool
 		w.Leaf(c, size)
 		return true, nil
 	}
+	return o.visitVerified(ctx, w, c)
+}
+
+// visitPinned is visitLocal for a DAG that is already pinned here. It reads no packed leaf. A new pin does read
+// them, because its source may discard the content once the pin is reported.
+func (o *openNode) visitPinned(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, error) {
 	if c.Type() == cid.DagProtobuf {
 		if size, leaf := o.store.LeafSize(blockrepo.Key(c)); leaf {
 			w.Leaf(c, size)
 			return true, nil
 		}
 	}
-	return o.visitVerified(ctx, w, c)
+	return o.visitLocal(ctx, w, c)
 }
 
 // visitVerified is like visitLocal but always reads and verifies the block.
@@ -223,7 +229,7 @@ func (o *openNode) read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 const leafCacheSize = 32 << 10
 
 // leafCache remembers recently written dag-pb blocks that have no links. An add is pinned right
-// after its blocks are written, and the pin would otherwise read and hash those outside packs again just to
+// after its blocks are written, and the pin would otherwise read and hash them all again just to
 // look for links. The cache does not imply that a block is still present.
 type leafCache struct {
 	mu     sync.Mutex

@@ -60,7 +60,7 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
 		}
 		visit := verify
 		if blocks, _ := w.Progress(); blocks < from {
-			visit = o.visitLocal
+			visit = o.visitPinned
 		}
 		local, err := o.visitDespiteStall(ctx, visit, w, c)
 		if err != nil {

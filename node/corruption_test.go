@@ -395,3 +395,16 @@ func protobufBlock(t testing.TB, links ...cid.Cid) blocks.Block {
 	}
 	return b
 }
+
+// INV-COPIES: the source of a pin may discard the content once the pin is complete.
+func TestNewPinHashesStoredLeaves(t *testing.T) {
+	c, data := testConfig(t), random(t, 174*chunk)
+	c.StallTimeout, c.StallLimit = 50*time.Millisecond, 1
+	n, stop := startStoppable(t, c)
+	pin := dataPin(add(t, n, data, "pin=false&chunker=size-8192&raw-leaves=false"))
+	stop()
+	flip(t, c.Dir, "car", leafOf(data))
+	if err := start(t, c).Fetch(testContext(t), pin, nil, nil, nil); api.CodeOf(err) != api.CodeUnavailable {
+		t.Errorf("the fetch of a DAG with a corrupt leaf ends with %v", err)
+	}
+}

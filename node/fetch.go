@@ -107,7 +107,7 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 		tokens: n.limiter.NewReservation(isBackground(pin)), blockSize: usualBlockSize, recent: time.Since(pin.Timestamp) < receiverAge}
 	defer f.tokens.Close()
 	f.sharded = pin.Sharding.Complete() && n.config.Elsewhere != nil
-	f.verifies = replacesCopies(pin)
+	f.visitStored = o.visitFor(ctx, pin)
 	if f.sizeLimit, f.maxSize, err = o.sizeLimits(ctx, n.config.PinMost, &pin); err != nil {
 		unprotect(false)
 		return withCause(ctx, err)
@@ -144,6 +144,17 @@ func isBackground(pin api.Pin) bool {
 	return pin.Priority == api.PriorityLow || pin.Priority != api.PriorityHigh && time.Since(pin.Timestamp) > 24*time.Hour
 }
 
+// visitFor returns how the fetch of a pin checks the blocks that are already stored.
+func (o *openNode) visitFor(ctx context.Context, pin api.Pin) visitFunc {
+	if replacesCopies(pin) {
+		return o.visitVerified
+	}
+	if pinned, err := o.hasRecord(ctx, pin.Cid.Cid, pin.Mode); err == nil && pinned {
+		return o.visitPinned
+	}
+	return o.visitLocal
+}
+
 // replacesCopies reports whether a pin is being moved or converted to whole copies. Other copies are removed once its
 // fetch ends, so that also hashes the leaves which are already stored: no scrub has read them if they were unpinned.
 func replacesCopies(pin api.Pin) bool {
@@ -169,11 +180,11 @@ type fetch struct {
 	node        *Node
 	open        *openNode
 	walk        *dag.Walk
+	visitStored visitFunc
 	root        cid.Cid
 	mode        api.PinMode
 	recent      bool   // see receiverAge
 	sharded     bool   // see fetchFromShards
-	verifies    bool   // see replacesCopies
 	sizeLimit   uint64 // limit on the pin's bytes if any block must be downloaded; 0: none
 	maxSize     uint64 // the pin's MaxSize, which applies even if all blocks are local; 0: none
 	holders     []peer.AddrInfo
@@ -322,7 +333,7 @@ func (f *fetch) advance(ctx context.Context) error {
 			f.noteRepeat(c)
 			continue
 		}
-		local, err := f.visitLocal(ctx, c)
+		local, err := f.visitStored(ctx, f.walk, c)
 		if err != nil {
 			return err
 		}
@@ -333,19 +344,12 @@ func (f *fetch) advance(ctx context.Context) error {
 	return nil
 }
 
-func (f *fetch) visitLocal(ctx context.Context, c cid.Cid) (bool, error) {
-	if f.verifies {
-		return f.open.visitVerified(ctx, f.walk, c)
-	}
-	return f.open.visitLocal(ctx, f.walk, c)
-}
-
 // recheck looks up the missing blocks again, because another fetch or an add may have stored them.
 func (f *fetch) recheck(ctx context.Context) error {
 	missing := f.missing
 	f.missing = nil
 	for _, c := range missing {
-		local, err := f.visitLocal(ctx, c)
+		local, err := f.visitStored(ctx, f.walk, c)
 		if err != nil {
 			return err
 		}

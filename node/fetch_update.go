@@ -97,7 +97,7 @@ func (o *basePin) reportTotal(ctx context.Context, f *fetch) error {
 		if !more {
 			break
 		}
-		if local, err := f.open.visitLocal(ctx, dropped, c); err != nil {
+		if local, err := f.open.visitPinned(ctx, dropped, c); err != nil {
 			return err
 		} else if !local {
 			return fmt.Errorf("%w: block %s is missing", dag.ErrBase, c)

@@ -39,7 +39,7 @@ func (s lossSource) Complete(ctx context.Context, root cid.Cid, mode api.PinMode
 		if lacks, err := s.FileLacks(c); err != nil || lacks { // first, because the check of the files may end in between
 			return false, err
 		}
-		if local, err := o.visitLocal(ctx, w, c); err != nil || !local {
+		if local, err := o.visitPinned(ctx, w, c); err != nil || !local {
 			return false, err
 		}
 		if n%checkBatchBlocks == 0 && pace != nil {
@@ -51,7 +51,7 @@ func (s lossSource) Complete(ctx context.Context, root cid.Cid, mode api.PinMode
 	return false, withCause(ctx, ctx.Err())
 }
 
-// visitFunc is visitLocal or visitVerified.
+// visitFunc is visitLocal, visitPinned or visitVerified.
 type visitFunc = func(context.Context, *dag.Walk, cid.Cid) (local bool, _ error)
 
 // visitDespiteStall calls visit, and again after waiting for a stalled disk that may have the block.
