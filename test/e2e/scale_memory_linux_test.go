@@ -207,8 +207,14 @@ func BenchmarkLargeDAG(b *testing.B) {
 	step("remove", func() {
 		_, err := p.rest.Unpin(b.Context(), root)
 		p.must(err)
-		removed := uint64(0)
-		p.await(func(context.Context) bool { removed += p.collectGarbage(); return removed >= uint64(blocks) })
+		p.await(func(ctx context.Context) bool {
+			info, err := p.rest.Status(ctx, root, true)
+			p.must(err)
+			return info.PeerMap[p.id.String()].Status == api.StatusUnpinned
+		})
+		if removed := p.collectGarbage(); removed < uint64(blocks) {
+			b.Fatalf("GC removed only %d blocks", removed)
+		}
 	})
 	b.ReportMetric(0, "ns/op")
 }
