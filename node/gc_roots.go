@@ -75,12 +75,35 @@ func (m *gcMarks) wantedRoots(ctx context.Context, add func(mark.Root) bool) err
 	if m.wanted == nil {
 		return nil
 	}
-	err := m.wanted(ctx, func(p api.Pin) bool {
-		root := rootOf(p.Cid.Cid, p.Mode)
-		root.Wanted = true
-		return add(root) && ctx.Err() == nil
+	err := m.wanted(context.WithValue(ctx, listingKey{}, m), func(p api.Pin) bool {
+		return add(wantedRoot(p)) && ctx.Err() == nil
 	})
 	return errors.Join(err, ctx.Err())
+}
+
+// listingKey holds the *gcMarks in the context of a listing by Config.Wanted.
+type listingKey struct{}
+
+// KeepOnArrival makes a GC run keep the local blocks of a pin from the time that an absent block is stored
+// (INV-SOURCE). A listing of Config.Wanted may call it instead of keep, with its own context. With any other
+// context it does nothing.
+func (n *Node) KeepOnArrival(ctx context.Context, block cid.Cid, pin api.Pin) error {
+	m, listing := ctx.Value(listingKey{}).(*gcMarks)
+	if !listing {
+		return nil
+	}
+	m.partial.Defer(wantedRoot(pin), block)
+	size, err := m.open.blockSize(ctx, block)
+	if err == nil && size >= 0 { // it came after the caller looked; a read counts as an arrival
+		_, err = m.open.readIfLocal(ctx, block)
+	}
+	return err
+}
+
+func wantedRoot(p api.Pin) mark.Root {
+	root := rootOf(p.Cid.Cid, p.Mode)
+	root.Wanted = true
+	return root
 }
 
 // addedRoots adds as GC roots the DAGs of KeepDAG. They are listed before wantedRoots, since one expires only

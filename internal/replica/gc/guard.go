@@ -231,13 +231,8 @@ func (g *Guard) Needed(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 func (g *Guard) Unpinned(after uint64) (roots []cid.Cid, through uint64, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.used = time.Now()
-	if err := g.incomplete.follow(); err != nil {
+	if err := g.catchUp(); err != nil {
 		return nil, 0, err
-	}
-	if g.incomplete.horizon == 0 {
-		return nil, 0, api.Errorf(api.CodeUnavailable,
-			"the pinset changes too fast to determine which unpinned content pending pins need; run the GC again")
 	}
 	for c, index := range g.incomplete.unpinned {
 		if index > after {
@@ -245,6 +240,33 @@ func (g *Guard) Unpinned(after uint64) (roots []cid.Cid, through uint64, err err
 		}
 	}
 	return roots, g.incomplete.seen, nil
+}
+
+// Incomplete returns the pins that are pending or have stalled. It reads only the local pinset.
+func (g *Guard) Incomplete() (map[cid.Cid]bool, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if err := g.catchUp(); err != nil {
+		return nil, err
+	}
+	pins := make(map[cid.Cid]bool, len(g.incomplete.pins))
+	for c := range g.incomplete.pins {
+		pins[c] = true
+	}
+	return pins, nil
+}
+
+// catchUp applies the pinset's changes for a running GC, and fails without a horizon. The caller holds mu.
+func (g *Guard) catchUp() error {
+	g.used = time.Now()
+	if err := g.incomplete.follow(); err != nil {
+		return err
+	}
+	if g.incomplete.horizon == 0 {
+		return api.Errorf(api.CodeUnavailable,
+			"the pinset changes too fast to determine which unpinned content pending pins need; run the GC again")
+	}
+	return nil
 }
 
 // latest is a placeholder log index that means the pinset's current one.

@@ -53,10 +53,11 @@ type Node interface {
 	Free(context.Context) (bytes uint64, err error)
 }
 
-// Unpins lists the unpinned roots that pending pins may still need. Guard implements it.
+// Unpins lists the unpinned roots that pending pins may still need, and the incomplete pins. Guard implements it.
 type Unpins interface {
 	Prepare(context.Context) error
 	Unpinned(after uint64) (roots []cid.Cid, through uint64, err error)
+	Incomplete() (map[cid.Cid]bool, error)
 }
 
 // Deps are the dependencies of Roots.
@@ -111,7 +112,8 @@ func CheckCaughtUp(ctx context.Context, cluster Cluster, tracker Tracker, now ti
 
 // Roots lists the DAGs that one GC run must keep. It is not safe for concurrent use.
 type Roots struct {
-	deps Deps
+	deps         Deps
+	spareWatches int // maxSpareWatches
 
 	listed bool   // the first listing has ended
 	began  uint64 // pinset index before the first listing
@@ -122,7 +124,7 @@ type Roots struct {
 }
 
 // NewRoots returns a Roots, which lists the DAGs that one GC run must keep.
-func NewRoots(deps Deps) *Roots { return &Roots{deps: deps} }
+func NewRoots(deps Deps) *Roots { return &Roots{deps: deps, spareWatches: maxSpareWatches} }
 
 // Each calls keep, until it returns false, with this peer's pins, other peers' pins that may need
 // local blocks, and unpinned DAGs that an incomplete pin may link to. The first call scans the
@@ -176,6 +178,13 @@ func (r *Roots) pinned(ctx context.Context, keep func(api.Pin) bool) error {
 		failed = func(c cid.Cid) bool { return abandoned[c] }
 	}
 	others := &sources{deps: r.deps, keep: keep, thorough: first}
+	if first {
+		incomplete, err := r.deps.Unpins.Incomplete()
+		if err != nil {
+			return err
+		}
+		others.arrivals = arrivals{node: r.deps.Node, incomplete: incomplete, spare: r.spareWatches}
+	}
 	for pin, err := range pins {
 		more := true
 		switch err = cmp.Or(err, ctx.Err()); {

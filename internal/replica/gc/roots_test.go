@@ -101,6 +101,8 @@ func (noUnpins) Prepare(context.Context) error { return nil }
 
 func (noUnpins) Unpinned(uint64) ([]cid.Cid, uint64, error) { return nil, 0, nil }
 
+func (noUnpins) Incomplete() (map[cid.Cid]bool, error) { return nil, nil }
+
 func (w *world) list() *Roots {
 	return NewRoots(Deps{Self: self(), Pinset: w.pinset, Tracker: w.here, Cluster: w, Node: w, Unpins: w.unpins, OnKept: func() { w.later++ }, Logger: slog.New(slog.DiscardHandler)})
 }

@@ -28,6 +28,7 @@ type sources struct {
 	keep func(api.Pin) bool
 	// thorough queries the holders and walks the blocks. Otherwise every pin is kept, since its root may yet arrive.
 	thorough bool
+	arrivals arrivals // used if thorough
 
 	unseen []source // root not looked up yet
 	rooted []source // root is local; holders not queried yet
@@ -71,8 +72,8 @@ func (s *sources) flush(ctx context.Context) error {
 	return err
 }
 
-// filterLocal drops the pins whose roots are not stored here, which is nearly all of them. Unless thorough
-// is set, it calls keep for them first.
+// filterLocal drops the pins whose roots are not stored here, which is nearly all of them. It first
+// awaits their roots if thorough is set, and otherwise calls keep for them.
 func (s *sources) filterLocal(ctx context.Context) (more bool, err error) {
 	roots := make([]cid.Cid, len(s.unseen))
 	for i, one := range s.unseen {
@@ -83,9 +84,14 @@ func (s *sources) filterLocal(ctx context.Context) (more bool, err error) {
 		return false, fmt.Errorf("look up the roots of other peers' pins: %w", err)
 	}
 	for i, one := range s.unseen {
-		if has[i] {
+		switch {
+		case has[i]:
 			s.rooted = append(s.rooted, one)
-		} else if !s.thorough && !s.keep(one.blocks) {
+		case s.thorough:
+			if err := s.arrivals.await(ctx, roots[i], one); err != nil {
+				return false, err
+			}
+		case !s.keep(one.blocks):
 			return false, nil
 		}
 	}
@@ -155,21 +161,37 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 			continue
 		}
 		if full || refused || corrupt || one.pin.AllocatedTo(s.deps.Self) && !inShards {
-			missing, err := s.deps.Node.Check(ctx, one.blocks, math.MaxUint64, nil)
-			if (err != nil || missing.Defined()) && floor.MaxDepth() > 0 {
-				one.blocks.Mode = floor
-				missing, err = s.deps.Node.Check(ctx, one.blocks, math.MaxUint64, nil)
-			}
-			if err != nil && api.CodeOf(err) != api.CodeInvalid { // CodeInvalid means an undecodable block
-				return nil, fmt.Errorf("check the local blocks of pin %s, which its allocated peers do not have yet: %w", one.pin.Cid, err)
-			}
-			if err != nil || missing.Defined() {
-				one.blocks.Mode = api.ModeDirect
+			if one.blocks.Mode, err = s.completeMode(ctx, one, floor); err != nil {
+				return nil, err
 			}
 		}
 		out = append(out, one)
 	}
 	return out, nil
+}
+
+// completeMode returns the first of the source's mode, floor and direct in which all blocks are here. For a mode
+// that it passes over it awaits one missing block, without which that copy cannot become complete.
+func (s *sources) completeMode(ctx context.Context, one source, floor api.PinMode) (api.PinMode, error) {
+	modes := []api.PinMode{one.blocks.Mode}
+	if floor.MaxDepth() > 0 {
+		modes = append(modes, floor)
+	}
+	for i, mode := range modes {
+		one.blocks.Mode = mode
+		missing, err := s.deps.Node.Check(ctx, one.blocks, math.MaxUint64, nil)
+		switch {
+		case err == nil && !missing.Defined():
+			return mode, nil
+		case err == nil:
+			if err := s.arrivals.await(ctx, missing, one); err != nil {
+				return "", err
+			}
+		case i == len(modes)-1 && api.CodeOf(err) != api.CodeInvalid: // CodeInvalid means an undecodable block
+			return "", fmt.Errorf("check the local blocks of pin %s, which its allocated peers do not have yet: %w", one.pin.Cid, err)
+		}
+	}
+	return api.ModeDirect, nil
 }
 
 // shallowMode returns the deepest mode of the claims that need only part of a source, or "".

@@ -70,6 +70,7 @@ type Set struct {
 	visits     table             // visitKey of roots and blocks that may have links, and missKey
 	roots      uint64            // sum of the rootKeys, if the set saves checkpoints
 	missed     map[missKind]bool // of all missKeys
+	deferred   map[key][]Root    // by the blockKey that they wait for
 	partlyHeld bool              // some keys did not fit on the disk
 	spilledAt  time.Time
 	spilling   bool          // one goroutine uses the fields above without mu
@@ -97,7 +98,7 @@ type missKind struct {
 func (s *Scratch) New(store Store, base *Set, arrivals Arrivals) *Set {
 	s.sets++
 	m := newSet(store, base, s.directory(strconv.Itoa(s.sets)))
-	m.arrivals = arrivals
+	m.arrivals, m.deferred = arrivals, map[key][]Root{}
 	return m
 }
 
@@ -166,11 +167,24 @@ func (m *Set) run(ctx context.Context, feed Feed) error {
 	return cmp.Or(m.err, ctx.Err()) // the end of ctx may have cut feed short unnoticed
 }
 
+// Defer adds a root in the first Run that begins after a block has arrived. Until then it marks and reads nothing.
+// Only a Feed of this set may call it.
+func (m *Set) Defer(r Root, until cid.Cid) {
+	k := blockKey(until)
+	m.deferred[k] = append(m.deferred[k], r)
+	m.arrivals.Await(until)
+}
+
 func (m *Set) queueArrivals() {
 	if m.arrivals == nil {
 		return
 	}
 	for _, c := range m.arrivals.Take() {
+		k := blockKey(c)
+		for _, r := range m.deferred[k] {
+			m.queue(r)
+		}
+		delete(m.deferred, k)
 		for kind := range m.missed {
 			r := Root{Cid: cid.NewCidV1(kind.codec, c.Hash()), Wanted: kind.wanted, Levels: kind.levels}
 			if missed, err := m.visits.has(missKey(r)); missed || err != nil { // a needless visit only keeps garbage
@@ -224,6 +238,12 @@ func (m *Set) add(ctx context.Context, r Root) bool {
 	if m.saves {
 		m.fail(m.recordRoot(r))
 	}
+	m.queue(r)
+	return m.err == nil
+}
+
+// queue marks a root, and queues it if it needs a visit. The caller holds mu, or no worker runs.
+func (m *Set) queue(r Root) {
 	if !r.mayLink() {
 		m.marked.add(blockKey(r.Cid))
 	} else if !m.visited(r) {
@@ -231,7 +251,6 @@ func (m *Set) add(ctx context.Context, r Root) bool {
 		m.stack = append(m.stack, step{Root: r})
 		m.cond.Signal()
 	}
-	return m.err == nil
 }
 
 func (r Root) mayLink() bool { return r.Cid.Type() != cid.Raw && r.Levels != 1 }
