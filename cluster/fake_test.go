@@ -17,6 +17,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -368,6 +369,8 @@ type fakeTracker struct {
 	statusOf func(api.Cid) (api.PinInfoShort, bool)
 	// held, if set, returns more CIDs for full listings; statusOf supplies their statuses.
 	held func() []api.Cid
+	// unchecked makes packloss.Probe fail.
+	unchecked bool
 	// listed counts the statuses read in full listings.
 	listed atomic.Int64
 	// signed counts the statuses that carried the peer's identity.
@@ -441,6 +444,10 @@ func (f *fakeTracker) StatusAll(q api.StatusQuery) iter.Seq2[api.PinInfo, error]
 
 func (f *fakeTracker) statusAll(q api.StatusQuery) iter.Seq2[api.PinInfo, error] {
 	return func(yield func(api.PinInfo, error) bool) {
+		if f.unchecked && packloss.IsProbe(q) {
+			yield(api.PinInfo{}, errSilent)
+			return
+		}
 		infos := f.current()
 		if f.held != nil && len(q.Cids) == 0 {
 			infos = f.withHeld()

@@ -12,7 +12,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 )
 
 // An unproven copy does not count as the copy that allows another peer to be removed.
@@ -34,12 +33,6 @@ func TestLastCopyBesideUnprovenCopy(t *testing.T) {
 	if cids := last(); len(cids) != 0 {
 		t.Errorf("others have all, and these are last copies: %v", cids)
 	}
-	searching := []api.Condition{{Name: api.AlertPinsLost, Subject: packloss.AlertSubject}}
-	f.change(2, func(view *api.PeerView) { view.Report.Conditions = searching })
-	if cids := last(); !slices.Equal(cids, []api.Cid{testCid(1)}) {
-		t.Errorf("while a holder searches for the pins of a lost disk, last copies are %v", cids)
-	}
-	f.change(2, func(view *api.PeerView) { view.Report.Conditions = nil })
 	f.setLeader(testPeer(3))
 	f.change(3, func(view *api.PeerView) {
 		for i := 1; i <= 3; i++ {
@@ -48,6 +41,43 @@ func TestLastCopyBesideUnprovenCopy(t *testing.T) {
 	})
 	if cids := last(); !slices.Equal(cids, []api.Cid{testCid(1)}) {
 		t.Errorf("last copies are %v, want %v", cids, testCid(1))
+	}
+}
+
+// A holder that cannot list all its incomplete pins counts only for those that it confirms (INV-LAST).
+func TestRemovalBesideUncheckedHolder(t *testing.T) {
+	const pins = 300 // more than one request
+	for name, c := range map[string]struct {
+		damaged []api.Cid
+		err     error
+		refusal string
+	}{
+		"intact":  {},
+		"damaged": {damaged: []api.Cid{testCid(0), testCid(7)}, refusal: "of 1 of its pins: " + testCid(7).String()},
+		"silent":  {err: errSilent, refusal: "of 299 of its pins"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFetchWorld(t, 4, 0, nil)
+				f.have(0, factors(1, 3), 1, 2, 3)
+				for i := 1; i < pins; i++ {
+					f.have(i, factors(1, 2), 1, 2)
+				}
+				holder := f.others[testPeer(2)]
+				holder.unchecked, holder.held, holder.err = true, nil, c.err
+				holder.statusOf = func(id api.Cid) (api.PinInfoShort, bool) {
+					if slices.Contains(c.damaged, id) {
+						return api.PinInfoShort{Status: api.StatusPinQueued}, true
+					}
+					return f.statusOf(testPeer(2), id)
+				}
+				f.down(1)
+				err := f.cluster.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(1)})
+				if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+					t.Errorf("the removal returned %v, want %q", err, c.refusal)
+				}
+			})
+		})
 	}
 }
 

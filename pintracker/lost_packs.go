@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// confirmTime is how long a page of statuses waits for the blocks of its pins to be looked up after a loss.
+// confirmTime is how long a list, or a page of statuses by CID, waits for the blocks of its pins to be looked up after a loss.
 const confirmTime = 250 * time.Millisecond
 
 var errUnconfirmed = api.Errorf(api.CodeNotFound, "the pin may have blocks on a disk or in a pack file that is missing or not checked yet").
@@ -44,6 +44,50 @@ func (t *Tracker) previewConfirmed(cids []cid.Cid) ([]store.Entry, error) {
 		return t.reconciler.preview(cids)
 	}
 	return page, nil
+}
+
+// uncheckedNote is shown with the pinned statuses that a list had no time to confirm.
+const uncheckedNote = "not checked yet since this peer started or lost a disk; request the status by CID to check it"
+
+// listConfirmed is store.Page with the check of previewConfirmed, so the result may not match filter. After the
+// deadline, pins stay pinned and get a note: a large peer would otherwise list nearly all its intact pins as queued.
+func (t *Tracker) listConfirmed(filter api.TrackerStatus, after string, limit int, deadline time.Time) ([]store.Entry, error) {
+	loss := t.repoCheck.lossSearch.View()
+	page, err := t.reconciler.store.Page(filter, after, limit)
+	if err != nil || loss.ConfirmsAll() {
+		return page, err
+	}
+	ctx, cancel := context.WithDeadline(context.Background(), deadline)
+	defer cancel()
+	for i, e := range page {
+		if e.Rec.Status != api.StatusPinned || loss.Passed(e.Cid) {
+			continue
+		}
+		root, err := keyToCID(e.Cid)
+		switch {
+		case err != nil:
+			return nil, err
+		case ctx.Err() == nil && loss.Confirms(ctx, root, heldMode(e.Rec)):
+		case ctx.Err() == nil:
+			page[i].Rec = record.Lost(e.Rec, errUnconfirmed, e.Rec.Since)
+		default:
+			page[i].Rec.ErrText = uncheckedNote
+		}
+	}
+	return page, nil
+}
+
+var errLossUnknown = api.Errorf(api.CodeUnavailable,
+	"this peer has not yet checked which of its pins lack blocks since it started or lost a disk; try again later")
+
+// confirmsAll reports whether every pinned record can be relied on.
+func (r *repoCheck) confirmsAll() bool {
+	select {
+	case <-r.verified:
+		return r.lossSearch.View().ConfirmsAll()
+	default:
+		return false
+	}
 }
 
 // lossConditions returns an alert while pins with lost blocks may be missing from the list of unfinished pins.

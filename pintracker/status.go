@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
@@ -65,9 +66,14 @@ func (r *reconciler) syncCompleted(infos []api.PinInfo) error {
 
 // StatusAll yields this peer's statuses that match query, ordered by CID bytes. Its cost is
 // proportional to the result. It is not a snapshot: a status that changes during the iteration may
-// appear in its old or new state.
+// appear in its old or new state. A query for only StatusUnexpectedlyUnpinned fails with CodeUnavailable
+// while pins may lack blocks unnoticed.
 func (t *Tracker) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error] {
 	return func(yield func(api.PinInfo, error) bool) {
+		if packloss.IsProbe(query) && !t.repoCheck.confirmsAll() {
+			yield(api.PinInfo{}, errLossUnknown)
+			return
+		}
 		after := ""
 		if query.After.Defined() {
 			after = query.After.KeyString()
@@ -76,7 +82,10 @@ func (t *Tracker) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error]
 		if left <= 0 {
 			left = math.MaxInt
 		}
-		next := func() ([]api.PinInfo, error) { return t.statusPage(query.Filter, &after, min(left, store.PageSize)) }
+		confirmBy := time.Now().Add(confirmTime)
+		next := func() ([]api.PinInfo, error) {
+			return t.statusPage(query.Filter, &after, min(left, store.PageSize), confirmBy)
+		}
 		if len(query.Cids) > 0 {
 			next = t.statusesByCID(query, after)
 		}
@@ -99,13 +108,19 @@ func (t *Tracker) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error]
 	}
 }
 
-func (t *Tracker) statusPage(filter api.TrackerStatus, after *string, limit int) ([]api.PinInfo, error) {
+// statusPage returns the next statuses that match filter, and none only at the end.
+func (t *Tracker) statusPage(filter api.TrackerStatus, after *string, limit int, confirmBy time.Time) ([]api.PinInfo, error) {
 	return t.readStatuses(func() ([]store.Entry, error) {
-		page, err := t.reconciler.store.Page(filter, *after, limit)
-		if len(page) > 0 {
+		for {
+			page, err := t.listConfirmed(filter, *after, limit, confirmBy)
+			if err != nil || len(page) == 0 {
+				return nil, err
+			}
 			*after = page[len(page)-1].Cid
+			if page = slices.DeleteFunc(page, func(e store.Entry) bool { return !e.Rec.Status.Match(filter) }); len(page) > 0 {
+				return page, nil
+			}
 		}
-		return page, err
 	})
 }
 

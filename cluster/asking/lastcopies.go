@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -24,7 +25,7 @@ const unfinished = api.StatusPinQueued | api.StatusPinning | api.StatusPinError 
 // are coded shards and roots of sharded pins that the other peers can rebuild, and the shards of removed pins.
 //
 // It reads only their allocations and the other peers' unfinished pins, so it stays cheap when most
-// pins have other copies.
+// pins have other copies. A peer that cannot list all its unfinished pins is asked about each pin that depends on it.
 func (c *Statuses) LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
 		var shards []api.Pin
@@ -105,9 +106,72 @@ func (c *Statuses) withoutLiveCopy(ctx context.Context, of []peer.ID) iter.Seq2[
 		if id == c.cfg.Self { // this peer is up, but its IPFS node may be down
 			lost = known && view.State == api.PeerNodeDown
 		}
-		// A peer that is searching for the pins of a lost disk does not list them all as unfinished yet.
-		return lost || slices.Contains(of, id) || slices.ContainsFunc(view.Report.Conditions, packloss.IsAlert)
+		return lost || slices.Contains(of, id)
 	})
+	return func(yield func(api.Pin, error) bool) {
+		checked, unchecked := c.probeHolders(ctx, live)
+		var batch []api.Pin
+		for pin, err := range c.withoutListedCopy(ctx, of, checked) {
+			if err == nil && slices.ContainsFunc(unchecked, pin.AllocatedTo) {
+				batch = append(batch, pin)
+			} else if !yield(pin, err) || err != nil {
+				return
+			}
+			if len(batch) == statusBatch {
+				if !c.yieldUnconfirmed(ctx, batch, unchecked, yield) {
+					return
+				}
+				batch = nil
+			}
+		}
+		c.yieldUnconfirmed(ctx, batch, unchecked, yield)
+	}
+}
+
+// probeHolders separates the peers that can list all their unfinished pins from those that are checking their
+// packs, are searching for the pins of a lost disk, or do not answer.
+func (c *Statuses) probeHolders(ctx context.Context, holders []peer.ID) (checked, unchecked []peer.ID) {
+	failed := make([]error, len(holders))
+	var wg sync.WaitGroup
+	for i, id := range holders {
+		wg.Go(func() {
+			begun := time.Now()
+			for _, failed[i] = range c.listHolder(ctx, id, packloss.Probe()) {
+				break
+			}
+			c.peers.Unanswered(ctx, id, begun, failed[i])
+		})
+	}
+	wg.Wait()
+	for i, id := range holders {
+		if failed[i] == nil {
+			checked = append(checked, id)
+		} else {
+			unchecked = append(unchecked, id)
+		}
+	}
+	return checked, unchecked
+}
+
+// yieldUnconfirmed yields the pins that none of the holders has completely when it is asked by CID.
+func (c *Statuses) yieldUnconfirmed(ctx context.Context, pins []api.Pin, holders []peer.ID, yield func(api.Pin, error) bool) (more bool) {
+	infos := statusquery.Over(c).Holdings(ctx, pins...)
+	if ctx.Err() != nil {
+		yield(api.Pin{}, ctx.Err())
+		return false
+	}
+	for i, pin := range pins {
+		reports := copies.In(infos[i])
+		keeps := func(id peer.ID) bool { return pin.AllocatedTo(id) && reports.Holder(id).Keeps(pin) }
+		if !slices.ContainsFunc(holders, keeps) && !yield(pin, nil) {
+			return false
+		}
+	}
+	return true
+}
+
+// withoutListedCopy is withoutLiveCopy for live peers that have every pin that they do not list as unfinished.
+func (c *Statuses) withoutListedCopy(ctx context.Context, of, live []peer.ID) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
 		for i, id := range of {
 			for pin, err := range c.state.Select(ctx, api.PinFilter{Peer: id}) {

@@ -184,7 +184,8 @@ func (d *source) noteEmpty(empty map[peer.ID]time.Time, pin api.Pin) {
 // failIfEmpty marks a draining peer as failed if it had no block of the pin as last requested at emptyAt, so
 // the drain does not wait for another attempt, unless it got a block or the pin was requested again since.
 func failIfEmpty(short api.PinInfoShort, pin api.Pin, emptyAt time.Time) api.PinInfoShort {
-	if emptyAt.Equal(pin.Timestamp) && short.Blocks == 0 && short.Status.Match(api.StatusPinQueued|api.StatusPinning) {
+	empty := short.Blocks == 0 && short.Reason != api.ReasonIncomplete // a copy that was complete has no count while queued
+	if emptyAt.Equal(pin.Timestamp) && empty && short.Status.Match(api.StatusPinQueued|api.StatusPinning) {
 		short.Status = api.StatusPinError
 	}
 	return short

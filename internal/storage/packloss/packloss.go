@@ -64,5 +64,10 @@ func Offer(ctx context.Context, source Source) {
 // AlertSubject is the subject of the alert api.AlertPinsLost while a peer's State is open.
 const AlertSubject = "search"
 
-// IsAlert reports whether a condition says that a peer's list of unfinished pins may be incomplete.
-func IsAlert(c api.Condition) bool { return c.Name == api.AlertPinsLost && c.Subject == AlertSubject }
+// Probe returns the query for a peer's pins that are incomplete but not queued. A tracker queues each one that it
+// finds, so the result is empty. The query fails while there may be more: the peer's list of unfinished pins
+// then says nothing about its other pins. Peers of every release accept it.
+func Probe() api.StatusQuery { return api.StatusQuery{Filter: api.StatusUnexpectedlyUnpinned} }
+
+// IsProbe reports whether q asks what Probe does.
+func IsProbe(q api.StatusQuery) bool { return q.Filter == Probe().Filter && len(q.Cids) == 0 }

@@ -157,6 +157,9 @@ func (r *Record) Info(c api.Cid, self peer.ID) api.PinInfo {
 		next := time.Unix(0, r.Due).UTC()
 		info.NextAttempt = &next
 	}
+	if r.Status == api.StatusPinQueued && r.Kinds()[KindLost] && r.Reason == api.ReasonIncomplete {
+		info.Blocks = 0 // the count is from before the loss, and other peers compare it with their partial copies
+	}
 	if r.Code == api.CodeTooLarge {
 		info.Limit = r.Limit
 	}

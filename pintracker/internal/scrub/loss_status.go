@@ -23,11 +23,16 @@ type intact struct {
 // ConfirmsAll reports whether every pinned record can be relied on.
 func (v LossView) ConfirmsAll() bool { return !v.Open() && v.unchecked == 0 }
 
+// Passed reports whether Confirms holds for a pin without a lookup of its blocks.
+func (v LossView) Passed(key string) bool {
+	return v.ConfirmsAll() || v.unchecked == 0 && v.at.epoch == v.Epoch && v.at.passed(key)
+}
+
 // Confirms reports whether a pinned record, which was read after the view was taken, can be relied on. If the search
 // has not passed the pin, or some packs are unchecked, its blocks are looked up now. When ctx ends,
 // the answer is no and the pin is searched next.
 func (v LossView) Confirms(ctx context.Context, root cid.Cid, mode api.PinMode) bool {
-	if v.ConfirmsAll() || v.unchecked == 0 && v.at.epoch == v.Epoch && v.at.passed(root.KeyString()) {
+	if v.Passed(root.KeyString()) {
 		return true
 	}
 	complete, err := v.complete(ctx, root, mode, nil)
