@@ -71,6 +71,7 @@ type Set struct {
 	roots      uint64            // sum of the rootKeys, if the set saves checkpoints
 	missed     map[missKind]bool // of all missKeys
 	deferred   map[key][]Root    // by the blockKey that they wait for
+	tinyLeaves int               // visited so far
 	partlyHeld bool              // some keys did not fit on the disk
 	spilledAt  time.Time
 	spilling   bool          // one goroutine uses the fields above without mu
@@ -267,9 +268,9 @@ func (m *Set) visited(r Root) bool {
 	return r.Levels != dag.AllLevels && m.visited(Root{Cid: r.Cid})
 }
 
-// A leaf of up to tinyLeafBytes is read again for each block that links to it, so that it takes no memory. That costs
-// as much as Store.IsLeaf, which does not know blocks that are too small for a pack.
-const tinyLeafBytes = 512
+// Store.IsLeaf does not know leaves of up to tinyLeafBytes, which are in no pack. Visits take memory, so only the first
+// maxTinyLeaves are kept. A later one is read for each block that links to it, which costs as much as IsLeaf.
+const tinyLeafBytes, maxTinyLeaves = 512, 1 << 16
 
 // work visits queued CIDs. A visit takes effect at once and entirely, or else its CID is queued again.
 func (m *Set) work(ctx context.Context) {
@@ -287,6 +288,9 @@ func (m *Set) work(ctx context.Context) {
 		m.mu.Lock()
 		switch {
 		case err == nil && s.Linked && len(marks) == 0 && size <= tinyLeafBytes:
+			if m.tinyLeaves++; m.tinyLeaves <= maxTinyLeaves {
+				m.visits.add(visitKey(s.Root))
+			}
 		case err == nil:
 			m.visits.add(visitKey(s.Root))
 			for _, k := range marks {

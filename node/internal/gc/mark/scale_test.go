@@ -113,9 +113,10 @@ func (s unpackedTrees) Read(ctx context.Context, c cid.Cid) (blocks.Block, error
 }
 
 // Visits take memory. A large leaf needs one, because many blocks may link to it.
-func TestVisitsOfTinyLeavesAreNotKept(t *testing.T) {
+func TestVisitsOfTinyLeavesAreLimited(t *testing.T) {
 	for size, want := range map[int]bool{16: false, 4096: true} {
 		m := resume(t, scratchOn(vfs.NewMem(), 0), unpackedTrees{trees{func() {}}, size})
+		m.tinyLeaves = maxTinyLeaves
 		if err := m.Run(t.Context(), treeRoots(10, 10)); err != nil {
 			t.Fatal(err)
 		}
