@@ -106,19 +106,21 @@ func TestScaleLayout(t *testing.T) {
 	slow.Test(t)
 	r := &countedRepo{T: t, fs: countfs.New(vfs.NewMem(), "/a")}
 	r.must(errors.Join(atomicfile.MakeDir(r.fs, "/a"), diskset.Configure(r.fs, "/", "this repository", []string{"/a"})))
-	r.open(scaledDown)
 	defer func() { r.must(r.store.Close()) }()
-	files := gendag.Blocks(100_000) / 100
+	compacted := r.addAndCompactSmallFiles()
+	r.open(scaledDown)
+	files, others := gendag.Blocks(100_000)/100, r.store.packs().Bytes()
 	for i := range files {
 		r.put(t.Context(), slices.Collect(background(i).All()))
 	}
-	r.compactATenth(files)
-	r.addSmallFiles()
+	r.compactATenth(files, others)
+	r.readSmallFiles("after compaction", compacted)
+	r.readSmallFiles("as added", r.addSmallFiles(4))
 	r.addConcurrently()
 }
 
-// compactATenth deletes a file from about every tenth pack.
-func (r *countedRepo) compactATenth(files int) {
+// compactATenth deletes a file from about every tenth pack of the background. others is the size of all other packs.
+func (r *countedRepo) compactATenth(files int, others uint64) {
 	const every = 26
 	r.open(scaledDown)
 	for i := 0; i < files; i += every {
@@ -131,7 +133,7 @@ func (r *countedRepo) compactATenth(files int) {
 	index, err := r.hybrid.db.DB.EstimateDiskUsage([]byte("packed/"), []byte("packed0"))
 	r.must(err)
 	r.Logf("index: %d bytes a block", int(index)/(files-files/every)/100)
-	if scans != 1 || freed < size/every*3/4 || uint64(work.BytesRead) > 4*freed {
+	if scans != 1 || freed < (size-others)/every*3/4 || uint64(work.BytesRead) > 4*freed {
 		r.Error("compaction must scan the index once, and read only the packs with garbage")
 	}
 	for i := 1; i < files; i += every {
@@ -141,12 +143,9 @@ func (r *countedRepo) compactATenth(files int) {
 	}
 }
 
-// addSmallFiles writes the blocks of 4,000 files of 16 KiB, between garbage that makes GC rewrite their packs.
-func (r *countedRepo) addSmallFiles() {
-	small := gendag.File{Seed: 1, Leaves: 4000, LeafBytes: 16 << 10}
-	garbage := []gendag.File{{Seed: 2, Leaves: 80, LeafBytes: 256 << 10}, {Seed: 3, Leaves: 80, LeafBytes: 256 << 10}}
-	r.open(nodeseam.Limits{})
-	r.add(4, garbage[0])
+// addSmallFiles writes the blocks of 4,000 files of 16 KiB.
+func (r *countedRepo) addSmallFiles(seed uint64) gendag.File {
+	small := gendag.File{Seed: seed, Leaves: 4000, LeafBytes: 16 << 10}
 	r.fs.Reset()
 	r.add(64, small)
 	r.must(r.hybrid.db.DB.Flush())
@@ -154,21 +153,29 @@ func (r *countedRepo) addSmallFiles() {
 	if r.Logf("add of small files: %.3f bytes written per byte", written); written > 1.2 {
 		r.Error("small blocks must be written once")
 	}
-	r.add(4, garbage[1])
-	for _, when := range []string{"as added", "after compaction"} {
-		r.open(nodeseam.Limits{})
-		work := r.read(small)
-		r.Logf("read of small files %s: %d seeks in packs, %d reads in the database", when, work.Seeks, r.fs.Counts(countfs.Rest).Reads)
-		if work.Seeks > 4 || work.Reads < int64(small.Leaves) {
-			r.Error("small blocks must be in packs, in order")
-		}
-		if garbage != nil {
-			r.open(nodeseam.Limits{})
-			r.remove(garbage[0].All())
-			r.remove(garbage[1].All())
-			r.must(r.hybrid.CollectGarbage(r.Context()))
-			garbage = nil
-		}
+	return small
+}
+
+// addAndCompactSmallFiles adds them between garbage that makes GC rewrite their packs. It must precede the
+// background, whose packs a GC with these limits would all merge.
+func (r *countedRepo) addAndCompactSmallFiles() gendag.File {
+	before, after := gendag.File{Seed: 2, Leaves: 80, LeafBytes: 256 << 10}, gendag.File{Seed: 3, Leaves: 80, LeafBytes: 256 << 10}
+	r.open(nodeseam.Limits{})
+	r.add(4, before)
+	small := r.addSmallFiles(1)
+	r.add(4, after)
+	r.remove(before.All())
+	r.remove(after.All())
+	r.must(r.hybrid.CollectGarbage(r.Context()))
+	return small
+}
+
+func (r *countedRepo) readSmallFiles(when string, small gendag.File) {
+	r.open(nodeseam.Limits{})
+	work := r.read(small)
+	r.Logf("read of small files %s: %d seeks in packs, %d reads in the database", when, work.Seeks, r.fs.Counts(countfs.Rest).Reads)
+	if work.Seeks > 4 || work.Reads < int64(small.Leaves) {
+		r.Error("small blocks must be in packs, in order")
 	}
 }
 
