@@ -46,11 +46,8 @@ func (t *Tracker) previewConfirmed(cids []cid.Cid) ([]store.Entry, error) {
 	return page, nil
 }
 
-// uncheckedNote is shown with the pinned statuses that a list had no time to confirm.
-const uncheckedNote = "not checked yet since this peer started or lost a disk; request the status by CID to check it"
-
 // listConfirmed is store.Page with the check of previewConfirmed, so the result may not match filter. After the
-// deadline, pins stay pinned and get a note: a large peer would otherwise list nearly all its intact pins as queued.
+// deadline, pins stay pinned: a large peer would otherwise list nearly all its intact pins as queued.
 func (t *Tracker) listConfirmed(filter api.TrackerStatus, after string, limit int, deadline time.Time) ([]store.Entry, error) {
 	loss := t.repoCheck.lossSearch.View()
 	page, err := t.reconciler.store.Page(filter, after, limit)
@@ -64,14 +61,11 @@ func (t *Tracker) listConfirmed(filter api.TrackerStatus, after string, limit in
 			continue
 		}
 		root, err := keyToCID(e.Cid)
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, err
-		case ctx.Err() == nil && loss.Confirms(ctx, root, heldMode(e.Rec)):
-		case ctx.Err() == nil:
+		}
+		if ctx.Err() == nil && !loss.Confirms(ctx, root, heldMode(e.Rec)) && ctx.Err() == nil {
 			page[i].Rec = record.Lost(e.Rec, errUnconfirmed, e.Rec.Since)
-		default:
-			page[i].Rec.ErrText = uncheckedNote
 		}
 	}
 	return page, nil

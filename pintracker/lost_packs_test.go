@@ -204,6 +204,7 @@ func TestProbeFailsWhileUnconfirmed(t *testing.T) {
 		if api.CodeOf(err) != api.CodeUnavailable {
 			t.Errorf("the probe returned %v", err)
 		}
+		r.all(api.StatusQuery{Filter: packloss.Probe().Filter}) // a user's query works
 		f.unchecked.Store(0)
 		f.set(packloss.State{})
 		r.all(packloss.Probe())
@@ -238,8 +239,8 @@ func TestShortListIsConfirmed(t *testing.T) {
 	})
 }
 
-// A long list takes no more time than a short one, and marks the pins that it has not checked.
-func TestLongListMarksUncheckedPins(t *testing.T) {
+// A long list takes no more time than a short one, and shows no intact pin as failing.
+func TestLongListKeepsIntactPins(t *testing.T) {
 	whileUnconfirmed(t, store.PageSize+300, func(t *testing.T, r *rig, f *fakeLosses) {
 		began := time.Now()
 		all := r.all(api.StatusQuery{})
@@ -247,7 +248,7 @@ func TestLongListMarksUncheckedPins(t *testing.T) {
 			t.Errorf("listing %d pins took %s", len(all), took)
 		}
 		for _, info := range all {
-			if damaged := f.damaged[info.Cid.Cid]; damaged && info.Error == "" || !damaged && info.Status != api.StatusPinned {
+			if damaged := f.damaged[info.Cid.Cid]; !damaged && (info.Error != "" || info.Status != api.StatusPinned) {
 				t.Fatalf("a pin is %s (%s); damaged: %t", info.Status, info.Error, damaged)
 			}
 		}

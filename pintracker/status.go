@@ -66,8 +66,7 @@ func (r *reconciler) syncCompleted(infos []api.PinInfo) error {
 
 // StatusAll yields this peer's statuses that match query, ordered by CID bytes. Its cost is
 // proportional to the result. It is not a snapshot: a status that changes during the iteration may
-// appear in its old or new state. A query for only StatusUnexpectedlyUnpinned fails with CodeUnavailable
-// while pins may lack blocks unnoticed.
+// appear in its old or new state.
 func (t *Tracker) StatusAll(query api.StatusQuery) iter.Seq2[api.PinInfo, error] {
 	return func(yield func(api.PinInfo, error) bool) {
 		if packloss.IsProbe(query) && !t.repoCheck.confirmsAll() {

@@ -66,8 +66,15 @@ const AlertSubject = "search"
 
 // Probe returns the query for a peer's pins that are incomplete but not queued. A tracker queues each one that it
 // finds, so the result is empty. The query fails while there may be more: the peer's list of unfinished pins
-// then says nothing about its other pins. Peers of every release accept it.
-func Probe() api.StatusQuery { return api.StatusQuery{Filter: api.StatusUnexpectedlyUnpinned} }
+// then says nothing about its other pins. Peers of every release accept it. Its cursor tells it from
+// the queries of users, which must not fail.
+func Probe() api.StatusQuery {
+	return api.StatusQuery{Filter: api.StatusUnexpectedlyUnpinned, After: probeCursor()}
+}
+
+func probeCursor() api.Cid { return api.NewCid(cid.NewCidV1(cid.Raw, []byte("\x00\x08packloss"))) }
 
 // IsProbe reports whether q asks what Probe does.
-func IsProbe(q api.StatusQuery) bool { return q.Filter == Probe().Filter && len(q.Cids) == 0 }
+func IsProbe(q api.StatusQuery) bool {
+	return q.Filter == api.StatusUnexpectedlyUnpinned && q.After == probeCursor()
+}
