@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/gcwatch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/mark"
 )
@@ -75,23 +76,14 @@ func (m *gcMarks) wantedRoots(ctx context.Context, add func(mark.Root) bool) err
 	if m.wanted == nil {
 		return nil
 	}
-	err := m.wanted(context.WithValue(ctx, listingKey{}, m), func(p api.Pin) bool {
+	err := m.wanted(gcwatch.With(ctx, m.keepOnArrival), func(p api.Pin) bool {
 		return add(wantedRoot(p)) && ctx.Err() == nil
 	})
 	return errors.Join(err, ctx.Err())
 }
 
-// listingKey holds the *gcMarks in the context of a listing by Config.Wanted.
-type listingKey struct{}
-
-// KeepOnArrival makes a GC run keep the local blocks of a pin from the time that an absent block is stored
-// (INV-SOURCE). A listing of Config.Wanted may call it instead of keep, with its own context. With any other
-// context it does nothing.
-func (n *Node) KeepOnArrival(ctx context.Context, block cid.Cid, pin api.Pin) error {
-	m, listing := ctx.Value(listingKey{}).(*gcMarks)
-	if !listing {
-		return nil
-	}
+// keepOnArrival is the gcwatch.Func of a run (INV-SOURCE).
+func (m *gcMarks) keepOnArrival(ctx context.Context, block cid.Cid, pin api.Pin) error {
 	m.partial.Defer(wantedRoot(pin), block)
 	size, err := m.open.blockSize(ctx, block)
 	if err == nil && size >= 0 { // it came after the caller looked; a read counts as an arrival

@@ -10,20 +10,23 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/gcwatch"
 )
 
-// watchingNode records the block that each DAG waits for.
-type watchingNode struct {
-	*world
-	awaited map[string]api.Cid
-}
-
-func (n watchingNode) KeepOnArrival(_ context.Context, block cid.Cid, pin api.Pin) error {
-	if pin.Mode != api.ModeRecursive {
-		return fmt.Errorf("the mode is %s", pin.Mode)
+// awaited lists the roots, and returns the block that each DAG waits for, and the number of DAGs that are kept at once.
+func (g *guarded) awaited(list *Roots) (blocks map[string]api.Cid, kept int) {
+	blocks = map[string]api.Cid{}
+	ctx := gcwatch.With(g.Context(), func(_ context.Context, block cid.Cid, pin api.Pin) error {
+		if pin.Mode != api.ModeRecursive {
+			return fmt.Errorf("the mode is %s", pin.Mode)
+		}
+		blocks[g.names[pin.Cid]] = api.NewCid(block)
+		return nil
+	})
+	if err := list.Each(ctx, func(api.Pin) bool { kept++; return true }); err != nil {
+		g.Fatal(err)
 	}
-	n.awaited[n.names[pin.Cid]] = api.NewCid(block)
-	return nil
+	return blocks, kept
 }
 
 // A run watches every incomplete pin and a limited number of others, and only in its first listing. (INV-SOURCE)
@@ -44,15 +47,13 @@ func TestAbsentBlocksAreAwaited(t *testing.T) {
 		g.accept("pending", api.StatusPinQueued)
 		want := map[string]api.Cid{"stalled": cidOf("stalled"), "base": cidOf("base"), "pending": cidOf("pending"), "refused": cidOf("a leaf")}
 		for _, spare := range []int{0, 3} {
-			list, node := g.list(), watchingNode{g.world, map[string]api.Cid{}}
-			list.deps.Node, list.spareWatches = node, spare
-			g.expect(list, "root of refused")
-			if len(node.awaited) != len(want)+spare || spare == 0 && !maps.Equal(node.awaited, want) {
-				g.Errorf("with %d spare watches, %v are awaited", spare, node.awaited)
+			list := g.list()
+			list.spareWatches = spare
+			if awaited, kept := g.awaited(list); kept != 1 || len(awaited) != len(want)+spare || spare == 0 && !maps.Equal(awaited, want) {
+				g.Errorf("with %d spare watches, %d DAGs are kept and %v are awaited", spare, kept, awaited)
 			}
-			clear(node.awaited)
-			if g.expect(list); len(node.awaited) > 0 {
-				g.Errorf("a later listing awaits %v", node.awaited)
+			if awaited, kept := g.awaited(list); kept+len(awaited) > 0 {
+				g.Errorf("a later listing keeps %d DAGs and awaits %v", kept, awaited)
 			}
 		}
 	})

@@ -183,7 +183,7 @@ func (r *Roots) pinned(ctx context.Context, keep func(api.Pin) bool) error {
 		if err != nil {
 			return err
 		}
-		others.arrivals = arrivals{node: r.deps.Node, incomplete: incomplete, spare: r.spareWatches}
+		others.arrivals = arrivals{incomplete: incomplete, spare: r.spareWatches}
 	}
 	for pin, err := range pins {
 		more := true

@@ -17,6 +17,7 @@ var common = []string{"internal/operation", "internal/shard/defaultcode", "inter
 	"api", "internal/pinset/cidform", "internal/pinset/promise", "internal/pinset/reduction", "internal/pinset/trash", "internal/parse/syntax", "internal/share", "internal/util/backoff",
 	"internal/storage/writescope", "internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/replica/statusquery",
 	"internal/pinset/layout", "internal/observe/alerts", "internal/version/oldtext", "internal/storage/packloss",
+	"internal/storage/gcwatch",
 }
 
 // with returns base and more as a new list.

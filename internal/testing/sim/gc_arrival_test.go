@@ -35,7 +35,7 @@ func (c *Cluster) importUnpinned(p *Peer, b blocks.Block) {
 }
 
 // The last block of another peer's stalled pin arrives between the marking and the sweep. (INV-SOURCE)
-func TestGCKeepsStalledPinThatBecomesComplete(t *testing.T) {
+func TestEmbeddedGCKeepsStalledPinThatBecomesComplete(t *testing.T) {
 	for name, test := range map[string]struct{ blocks, late int }{"root": {3, 2}, "inner block": {3, 1}, "single block": {1, 0}} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, embedded(2, 0), func(c *Cluster) {
