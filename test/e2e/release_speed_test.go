@@ -28,11 +28,7 @@ func BenchmarkAgainstRelease(b *testing.B) {
 	}
 	add := func(size int) func(*testPeer, uint64) error {
 		return func(p *testPeer, n uint64) error {
-			var seed [32]byte
-			binary.BigEndian.PutUint64(seed[:], n)
-			content := make([]byte, size)
-			_, _ = rand.NewChaCha8(seed).Read(content) // cannot fail
-			_, err := p.addBytes(p.t.Context(), content, api.NewAddParams())
+			_, err := p.addBytes(p.t.Context(), numberedContent(n, size), api.NewAddParams())
 			return err
 		}
 	}
@@ -67,6 +63,55 @@ func BenchmarkAgainstRelease(b *testing.B) {
 	}
 }
 
+func numberedContent(n uint64, size int) []byte {
+	var seed [32]byte
+	binary.BigEndian.PutUint64(seed[:], n)
+	content := make([]byte, size)
+	_, _ = rand.NewChaCha8(seed).Read(content) // cannot fail
+	return content
+}
+
+// BenchmarkFormsAgainstRelease is like BenchmarkAgainstRelease for adds and gateway reads of 16 MiB in each form of a pin.
+func BenchmarkFormsAgainstRelease(b *testing.B) {
+	const size = 16 << 20
+	for name, form := range map[string]api.PinOptions{"whole": {}, "shards": {Shard: true}, "erasure": {Erasure: "2+1"}} {
+		b.Run(name, func(b *testing.B) {
+			settings, params := map[string]string{"CLUSTER_IPFS_READ_CACHE": "0"}, api.NewAddParams()
+			params.Shard, params.Erasure, params.ReplicationFactorMin, params.ReplicationFactorMax = form.Shard, form.Erasure, 2, 2
+			clusters := []*testCluster{newClusterOf(b, releaseProgram(b, shardsRelease, "cluster-service"), 3, settings), newClusterOf(b, "", 3, settings)}
+			var root api.Cid
+			add := func(p *testPeer, n uint64) (err error) {
+				root, err = p.addBytes(b.Context(), numberedContent(n, size), params)
+				return err
+			}
+			read := func(p *testPeer, _ uint64) error {
+				response, err := http.Get(p.gateway(root.String(), ""))
+				if err != nil {
+					return err
+				}
+				return discardBody(response, size)
+			}
+			for _, c := range clusters {
+				if err := add(c.leader(), 0); err != nil {
+					b.Fatal(err)
+				}
+			}
+			for _, work := range []workload{{"read", 1, 3, read}, {"add", 1, 3, add}} {
+				b.Run(work.name, func(b *testing.B) { work.compare(b, clusters) })
+			}
+		})
+	}
+}
+
+// discardBody reads and closes a response, which must have the given size.
+func discardBody(response *http.Response, size int) error {
+	defer response.Body.Close()
+	if n, err := io.Copy(io.Discard, response.Body); err != nil || n != int64(size) {
+		return fmt.Errorf("%s: %d bytes, %v", response.Status, n, err)
+	}
+	return nil
+}
+
 // BenchmarkCatAgainstRelease is like BenchmarkAgainstRelease for the proxy's cat of one raw block of 256 KiB, of
 // which every peer has a copy.
 func BenchmarkCatAgainstRelease(b *testing.B) {
@@ -81,11 +126,7 @@ func BenchmarkCatAgainstRelease(b *testing.B) {
 		if err != nil {
 			return err
 		}
-		defer response.Body.Close()
-		if n, err := io.Copy(io.Discard, response.Body); err != nil || n != int64(len(content)) {
-			return fmt.Errorf("%s: %d bytes, %v", response.Status, n, err)
-		}
-		return nil
+		return discardBody(response, len(content))
 	}
 	for _, release := range []string{claimsRelease, shardsRelease} {
 		b.Run(release, func(b *testing.B) {
