@@ -65,6 +65,7 @@ func (p *Pinset) Apply(index uint64, commands [][]byte) ([]any, error) {
 		return nil, p.failed
 	}
 	p.cache.Fit(p.Size())
+	p.cache.OffsetMemTables(g.db)
 	p.notify()
 	return results, nil
 }

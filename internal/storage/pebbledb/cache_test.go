@@ -44,3 +44,40 @@ func TestCacheFollowsThePins(t *testing.T) {
 		}
 	}
 }
+
+func TestOpenIteratorsLeaveRoomInTheCache(t *testing.T) {
+	const size = 2 << 20
+	cache := NewCache(size, size, size)
+	defer cache.Unref()
+	db, _, err := Open("db", Config{FS: vfs.NewMem(), Cache: cache.Cache, Tune: func(o *pebble.Options) { o.MemTableSize = size }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	const keys = 6 * size >> 10
+	for i := range uint32(keys) {
+		if err = errors.Join(err, db.Set(binary.BigEndian.AppendUint32(nil, i), make([]byte, 1<<10), pebble.NoSync)); i%1000 == 0 {
+			scan, err := db.NewIter(nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer scan.Close()
+		}
+	}
+	if err := errors.Join(err, db.Flush()); err != nil {
+		t.Fatal(err)
+	}
+	cached := func() int64 {
+		for i := range uint32(keys) {
+			if _, value, err := db.Get(binary.BigEndian.AppendUint32(nil, i)); err != nil || value.Close() != nil {
+				t.Fatal(i, err)
+			}
+		}
+		return cache.Metrics().Size
+	}
+	before := cached()
+	cache.OffsetMemTables(db)
+	if after := cached(); before > size/8 || after < size/3 || after > size+size/8 {
+		t.Errorf("%d bytes are cached without the offset, and %d with it; want about 0 and up to %d", before, after, size)
+	}
+}

@@ -141,7 +141,7 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	options.FS = zerofill.PebbleLogs(fullFS)
 	suspects := &suspects{database: database{fs, path}}
 	suspects.listen(options)
-	store, err := openWith(path, cacheSize, options)
+	store, cache, err := openWith(path, cacheSize, options)
 	if err != nil {
 		return nil, fmt.Errorf("open the block database %s: %w", path, err)
 	}
@@ -156,17 +156,18 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 		blobMissing.Store(store.DB.Metrics().BlobFiles.LiveCount > uint64(len(blobs)))
 	}
 	s := newPebbleStore(store, blobMissing)
-	s.fs, s.suspects, s.cacheSize = fullFS, suspects, cacheSize
+	s.fs, s.suspects, s.cache, s.cacheSize = fullFS, suspects, cache, cacheSize
 	return s, nil
 }
 
 // OpenPebble opens the database at path with this package's options. While blobMissing is set, blob
 // files are not rewritten.
 func OpenPebble(path string, cacheSize int64, blobMissing *atomic.Bool) (*pebbleds.Datastore, error) {
-	return openWith(path, cacheSize, pebbleOptions(blobMissing))
+	store, _, err := openWith(path, cacheSize, pebbleOptions(blobMissing))
+	return store, err
 }
 
-func openWith(path string, cacheSize int64, options *pebble.Options) (_ *pebbleds.Datastore, err error) {
+func openWith(path string, cacheSize int64, options *pebble.Options) (_ *pebbleds.Datastore, _ *pebbledb.Cache, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("open Pebble database %s: %v", path, r)
@@ -175,10 +176,11 @@ func openWith(path string, cacheSize int64, options *pebble.Options) (_ *pebbled
 	if cacheSize == 0 {
 		cacheSize = defaultCacheSize
 	}
-	// Pebble charges its memtables to the cache, usually two of them. Without this allowance no cache
-	// is left, and every lookup reads the index and filter of every table again.
-	cacheSize += 2 * int64(options.MemTableSize)
-	return pebbleds.NewDatastore(path, pebbleds.WithCacheSize(cacheSize), pebbleds.WithPebbleOpts(options))
+	cache := pebbledb.NewCache(cacheSize, cacheSize, int64(options.MemTableSize))
+	defer cache.Unref() // the database has its own reference
+	options.Cache = cache.Cache
+	store, err := pebbleds.NewDatastore(path, pebbleds.WithPebbleOpts(options))
+	return store, cache, err
 }
 
 // corruptManifestFile marks a database whose manifest was found corrupt, until the repository ID

@@ -29,8 +29,9 @@ type pebbleStore struct {
 	fs          diskFullFS
 	suspects    *suspects
 
-	cacheSize int64         // bytes; 0 means defaultCacheSize
-	lookups   atomic.Uint64 // with large, for filtersFit
+	cache     *pebbledb.Cache // may be nil; used under mu
+	cacheSize int64           // bytes; 0 means defaultCacheSize
+	lookups   atomic.Uint64   // with large, for countLookup
 	large     atomic.Bool
 
 	done   chan struct{} // closed, through once, when the database has closed
@@ -60,6 +61,7 @@ func (s *pebbleStore) Get(_ context.Context, key ds.Key) ([]byte, error) {
 
 func (s *pebbleStore) get(key ds.Key) (out []byte, err error) {
 	defer recoverMissingBlob(&err)
+	s.countLookup()
 	value, closer, err := s.DB.Get(key.Bytes())
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, ds.ErrNotFound
@@ -127,16 +129,28 @@ func (s *pebbleStore) singleKey(key ds.Key) *pebble.IterOptions {
 // filtersFit reports whether the cache can keep the Bloom filters of the last level. A filter that is not
 // cached is read in full for each lookup, which costs a hundred times the read that it may save.
 func (s *pebbleStore) filtersFit() bool {
+	s.countLookup()
+	return !s.large.Load()
+}
+
+// countLookup occasionally adapts the use of the cache to the sizes of the tables and memtables.
+func (s *pebbleStore) countLookup() {
 	const (
-		lookupsPerCheck = 1 << 16
+		lookupsPerCheck = 1 << 14
 		tablesPerCache  = 16 // filters are at most a fortieth of the tables
 	)
-	if s.lookups.Add(1)%lookupsPerCheck == 1 {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.large.Store(!s.closed && s.DB.Metrics().Total().TablesSize > tablesPerCache*cmp.Or(s.cacheSize, defaultCacheSize))
+	if s.lookups.Add(1)%lookupsPerCheck != 1 {
+		return
 	}
-	return !s.large.Load()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return
+	}
+	s.large.Store(s.DB.Metrics().Total().TablesSize > tablesPerCache*cmp.Or(s.cacheSize, defaultCacheSize))
+	if s.cache != nil {
+		s.cache.OffsetMemTables(s.DB)
+	}
 }
 
 // GetSize returns a value's length without reading it from a blob file. Its iterator reads every

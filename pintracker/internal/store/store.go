@@ -137,6 +137,7 @@ func (s *Store) fitCache(counts [statusBits]uint64) {
 		records += n
 	}
 	s.cache.Fit(records)
+	s.cache.OffsetMemTables(s.db)
 }
 
 // load checks the layout version, writing it in a new store, and reads the counters.
