@@ -66,6 +66,11 @@ func EnsureDir(dir string) error {
 // CheckComplete rejects a used data directory that has lost its identity or cluster file. A new
 // identity or cluster must not continue with the old Raft log and pinset.
 func CheckComplete(dir string) error {
+	if isMoving(dir) {
+		return api.Errorf(api.CodeInternal, "%s shows that this data directory was moved, or is an unfinished copy: "+
+			"finish the move and start the peer from the new directory (docs/operations/disks.md). "+
+			"Do not restore %s in the old one, because its Raft log must not be used again", filepath.Join(dir, movingFile), identityFile)
+	}
 	needs := []struct {
 		name     string
 		evidence []string // files whose presence shows that this file once existed
@@ -87,6 +92,13 @@ func CheckComplete(dir string) error {
 		}
 	}
 	return nil
+}
+
+// isMoving reports whether the identity was set aside to move the directory.
+func isMoving(dir string) bool {
+	_, moving := os.Stat(filepath.Join(dir, movingFile))
+	_, identity := os.Stat(filepath.Join(dir, identityFile))
+	return moving == nil && errors.Is(identity, os.ErrNotExist)
 }
 
 // Load reads the identity and cluster of the peer in dir. It fails with not_found if there is no

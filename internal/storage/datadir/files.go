@@ -19,6 +19,7 @@ import (
 const (
 	ConfigFile     = "service.json"
 	identityFile   = "identity.json"
+	movingFile     = "identity.moving" // the operator's name for identityFile during a move
 	clusterFile    = "cluster.json"
 	NodesFile      = "nodes.json"
 	ReplacingFile  = "replacing.json"

@@ -108,7 +108,8 @@ func (v *Volume) identify(repository string, may claim) error {
 		}
 		_, err = callWithin(v, deadline, func() (struct{}, error) { return struct{}{}, v.writeMarker(m, may) })
 	case err == nil && m.Repository != repository:
-		return faultf(api.DiskRefused, "it belongs to another peer's repository (%q); mount the right disk or, if that peer is "+
+		return faultf(api.DiskRefused, "it belongs to another peer's repository (%q); if this peer's data directory was moved, "+
+			"set ipfs.repo to its earlier repository; otherwise mount the right disk or, if that peer is "+
 			"gone for good, remove the file %s and run 'cluster-ctl disks use'", m.Repository, MarkerFile)
 	}
 	v.ID = m.Disk
