@@ -24,6 +24,14 @@ func (p scrubbedPacks) Verify(ctx context.Context, pass packscrub.Pass) error {
 	return withCause(ctx, o.store.VerifyPacks(ctx, pass))
 }
 
+// EndRound does nothing while the node is closed.
+func (p scrubbedPacks) EndRound(ctx context.Context) {
+	if o, ctx, done, err := p.ops.begin(ctx, "end the scrub"); err == nil {
+		defer done()
+		o.store.EndRound(ctx)
+	}
+}
+
 // Uses returns 0 while the node is closed.
 func (p scrubbedPacks) Uses() uint64 {
 	if o := p.ops.current(); o != nil {

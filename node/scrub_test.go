@@ -317,3 +317,17 @@ func (p lingeringPacks) Verify(ctx context.Context, pass packscrub.Pass) error {
 	defer time.Sleep(time.Minute)
 	return p.Packs.Verify(ctx, pass)
 }
+
+// A scrub also migrates blocks that are too few for a regular move.
+func TestScrubMigratesLastBlocks(t *testing.T) {
+	shape := gendag.File{Leaves: 4, LeafBytes: 4 << 10}
+	withScrubRig(t, nodeseam.Limits{}, 1, shape, func(r *scrubRig) {
+		defer r.startTracker()()
+		store, key := r.node.ops.current().store, blockrepo.Key(shape.Leaf(3).Cid())
+		_, before := store.LeafSize(key)
+		r.scrub()
+		if _, after := store.LeafSize(key); before || !after {
+			r.Errorf("in a pack before the scrub: %t, and after it: %t", before, after)
+		}
+	})
+}

@@ -15,7 +15,11 @@ func With(ctx context.Context, pinset Pinset) context.Context {
 
 // PacksSmallBlocks returns a function that reports whether small blocks may be stored in packs. Earlier
 // releases read those but cannot replace a corrupt one, so that waits until a rollback is ruled out.
+// It returns nil for a node without a cluster.
 func PacksSmallBlocks(ctx context.Context) func() bool {
 	pinset, follows := ctx.Value(pinsetKey{}).(Pinset)
-	return func() bool { return !follows || pinset.Version() >= api.PromisesSince }
+	if !follows {
+		return nil
+	}
+	return func() bool { return pinset.Version() >= api.PromisesSince }
 }

@@ -10,6 +10,9 @@ type Packs interface {
 	// Verify reads the finished packs that the round has not read yet, with one reader per disk.
 	// Damage is not an error. After an error, another call reads the rest.
 	Verify(context.Context, Pass) error
+	// EndRound follows the check of the last pin. It moves the blocks that still wait for a pack, and logs
+	// the outcome of the migration.
+	EndRound(context.Context)
 	// Uses returns a counter of the block reads and writes that are not the full scrub's.
 	Uses() uint64
 }

@@ -52,7 +52,9 @@ type hybridStore struct {
 	limits nodeseam.Limits // none is zero
 	toMove moveQueue
 
-	packsSmall func() bool // nil means always
+	packsSmall  func() bool // nil means always
+	smallPacked atomic.Bool // smallPackedKey is stored
+	migration   migrationTally
 
 	openMu sync.Mutex
 	closed bool

@@ -146,7 +146,7 @@ func (s *hybridStore) belongsInPack(data []byte) bool {
 
 // mayPack reports whether a block that belongs in a pack may go there yet; see Store.PackSmallBlocksIf.
 func (s *hybridStore) mayPack(data []byte) bool {
-	return len(data) >= s.limits.LargeBlockBytes || s.packsSmall == nil || s.packsSmall()
+	return len(data) >= s.limits.LargeBlockBytes || s.mayPackSmall()
 }
 
 // seemsToHaveLinks reports whether a block looks like dag-pb, dag-json or dag-cbor with links. Keys do not

@@ -1,12 +1,14 @@
 package blockrepo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
 
+	"github.com/cockroachdb/pebble/v2"
 	ds "github.com/ipfs/go-datastore"
 
 	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
@@ -26,9 +28,10 @@ const (
 // not stored, because the database is a valid place for any block; Migrate finds those that remain.
 type moveQueue struct {
 	// lock is held during a move and during a deletion, so that a move cannot restore a deleted block.
-	lock     chan struct{}
-	moves    atomic.Uint64 // grows before blocks leave the database; see readMovable
-	migrated atomic.Int64  // bytes since the database was last compacted for that reason
+	lock      chan struct{}
+	moves     atomic.Uint64 // grows before blocks leave the database; see readMovable
+	migrated  atomic.Int64  // bytes since the database was last compacted for that reason
+	migrating atomic.Bool   // Migrate has queued a block since the last scrub ended
 
 	mu    sync.Mutex
 	keys  []ds.Key
@@ -69,12 +72,17 @@ func readMovable[V any](s *hybridStore, read func() (V, error)) (V, error) {
 
 // moveIfDue moves the queued blocks if there are enough. After an error they stay in the database.
 func (s *hybridStore) moveIfDue(ctx context.Context) error {
-	keys := s.toMove.take(s.limits.PackBytes / moveShare)
+	return s.moveKeys(ctx, s.toMove.take(s.limits.PackBytes/moveShare))
+}
+
+// moveKeys moves those of the blocks that are intact in the database, and counts the outcome.
+func (s *hybridStore) moveKeys(ctx context.Context, keys []ds.Key) error {
 	if len(keys) == 0 {
 		return nil
 	}
 	packs, err := s.ensurePacks()
 	if err != nil {
+		s.migration.add(0, len(keys), err)
 		return err
 	}
 	defer s.toMove.acquire()()
@@ -86,15 +94,17 @@ func (s *hybridStore) moveIfDue(ctx context.Context) error {
 	}
 	writer := new(writescope.Scope)
 	defer writer.End()
-	return s.move(writer.In(ctx), packs, blocks)
+	moved, err := s.move(writer.In(ctx), packs, blocks)
+	s.migration.add(moved, len(blocks)-moved, err)
+	return err
 }
 
 // move writes blocks to the packs and deletes them from the database. The deletions follow the index
 // entries in the log, so a crash leaves one copy or both.
-func (s *hybridStore) move(ctx context.Context, packs *pack.Store, blocks []pack.Change) error {
+func (s *hybridStore) move(ctx context.Context, packs *pack.Store, blocks []pack.Change) (moved int, _ error) {
 	losses := s.disks.Losses()
 	if err := errors.Join(packs.Apply(ctx, blocks), packs.Sync(ctx)); err != nil || s.disks.Losses() != losses {
-		return err
+		return 0, err
 	}
 	var changes []change
 	blocks = slices.DeleteFunc(blocks, func(b pack.Change) bool { _, err := packs.Size(b.Key); return err != nil })
@@ -102,21 +112,44 @@ func (s *hybridStore) move(ctx context.Context, packs *pack.Store, blocks []pack
 		changes = append(changes, change{key: b.Key.Bytes()})
 	}
 	s.toMove.moves.Add(1)
-	if err := commit(s.db.DB, changes); err != nil || s.disks.Losses() == losses {
-		return err
+	if err := commit(s.db.DB, changes); err != nil {
+		return 0, err
+	}
+	if s.disks.Losses() == losses {
+		return len(blocks), nil
 	}
 	// A disk was lost just now, and the search for its blocks may have found these in the database.
 	for i, b := range blocks {
 		changes[i].value = b.Data
 	}
-	return commit(s.db.DB, changes)
+	return 0, commit(s.db.DB, changes)
 }
 
-// PackSmallBlocksIf keeps new small blocks in the database while allowed returns false. Call it before s is used.
+// smallPackedKey exists once small blocks were allowed in packs. The cluster version alone does not show
+// that, because after a crash the pinset can have an earlier one until it has replayed the log.
+var smallPackedKey = ds.NewKey("/holdfast/small-blocks-in-packs")
+
+// PackSmallBlocksIf keeps small blocks in the database until allowed has returned true once, in this run or an
+// earlier one. A nil function allows them. Call it before s is used.
 func (s *Store) PackSmallBlocksIf(allowed func() bool) {
 	if s.disks != nil {
-		s.disks.store.packsSmall = allowed
+		h := s.disks.store
+		_, err := h.db.get(smallPackedKey)
+		h.packsSmall = allowed
+		h.smallPacked.Store(err == nil)
 	}
+}
+
+// mayPackSmall reports whether small blocks may go to packs, and stores the first yes.
+func (s *hybridStore) mayPackSmall() bool {
+	if s.packsSmall == nil || s.smallPacked.Load() {
+		return true
+	}
+	allowed := s.packsSmall()
+	if allowed && s.db.DB.Set(smallPackedKey.Bytes(), nil, pebble.Sync) == nil {
+		s.smallPacked.Store(true)
+	}
+	return allowed
 }
 
 // Migrate moves a block to a pack if it is in the database and belongs in one, as the small blocks of earlier
@@ -127,18 +160,21 @@ func (s *Store) Migrate(ctx context.Context, key ds.Key) error {
 	}
 	h := s.disks.store
 	data, err := h.db.Get(ctx, key)
-	if errors.Is(err, ds.ErrNotFound) {
+	if errors.Is(err, ds.ErrNotFound) || err == nil && !h.belongsInPack(data) {
 		return nil
 	}
-	if err != nil || !h.belongsInPack(data) || !h.mayPack(data) {
+	if err != nil || !h.mayPack(data) {
+		h.migration.add(0, 1, cmp.Or(err, errVersionTooLow))
 		return err
 	}
 	elsewhere := s.disks.Listed() && s.disks.Available() > uint64(h.limits.PackBytes) // then it may free a full database disk
 	written, err := s.space.admit(ctx, writeSize{blocks: uint64(len(data)), disk: uint64(len(data))}, elsewhere)
 	if err != nil {
+		h.migration.add(0, 1, err)
 		return errors.Join(err, h.reclaimMigrated(ctx, h.limits.PackBytes))
 	}
 	h.toMove.add(key, len(data))
+	h.toMove.migrating.Store(true)
 	err = h.moveIfDue(ctx)
 	written()
 	// Ask for the database's size only once per pack.

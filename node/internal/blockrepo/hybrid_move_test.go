@@ -3,6 +3,7 @@ package blockrepo
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"syscall"
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/countfs"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/gendag"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
@@ -188,6 +190,57 @@ func TestSmallNodesStayInTheDatabase(t *testing.T) {
 	} {
 		if got := s.belongsInPack([]byte(c.data)); got != c.packed {
 			t.Errorf("%s belongs in a pack: %t", name, got)
+		}
+	}
+}
+
+// After a crash, the pinset has an earlier version until it has replayed the log.
+func TestSmallBlocksStayAllowed(t *testing.T) {
+	file := gendag.File{Leaves: 8, LeafBytes: 16 << 10}
+	old := Key(file.Leaf(0).Cid())
+	for name, before := range map[string]func(*countedRepo){
+		"a scrub began": func(r *countedRepo) { r.must(r.store.VerifyPacks(r.Context(), packscrub.Pass{Round: 1})) },
+		"a block moved": func(r *countedRepo) { r.must(r.store.Migrate(r.Context(), Key(file.Leaf(1).Cid()))) },
+	} {
+		mem, limits, allowed := vfs.NewCrashableMem(), nodeseam.Limits{PackBytes: 64 << 10}, false
+		r := &countedRepo{T: t, fs: countfs.New(mem)}
+		r.open(limits)
+		r.store.PackSmallBlocksIf(func() bool { return allowed })
+		for b := range file.All() {
+			r.must(WriteSynced(t.Context(), r.store, Key(b.Cid()), b.RawData()))
+		}
+		allowed = true
+		before(r)
+		r.fs = countfs.New(mem.CrashClone(vfs.CrashCloneCfg{}))
+		r.open(limits)
+		r.store.PackSmallBlocksIf(func() bool { return false })
+		added, data := smallBlock(0)
+		r.must(errors.Join(r.store.Migrate(t.Context(), old), r.store.Put(t.Context(), added, data)))
+		if !r.hybrid.inPackIndex(old) || !r.hybrid.inPackIndex(added) {
+			t.Errorf("%s before the crash, but blocks stay in the database", name)
+		}
+		r.must(r.store.Close())
+	}
+}
+
+func TestMigrationOutcomeIsLogged(t *testing.T) {
+	r := &countedRepo{T: t, fs: countfs.New(vfs.NewMem())}
+	r.open(nodeseam.Limits{})
+	defer r.store.Close()
+	var log strings.Builder
+	r.store.corrupt.logger = slog.New(slog.NewTextHandler(&log, nil))
+	file, allowed := gendag.File{Leaves: 8, LeafBytes: 16 << 10}, false
+	r.store.PackSmallBlocksIf(func() bool { return allowed })
+	r.add(64, file)
+	for round, want := range []string{`moved=0 left=8 reason="the cluster version was below 18`, "moved=8\n", "moved=0\n"} {
+		allowed = round > 0
+		log.Reset()
+		r.hybrid.migration.begin(packscrub.Round(round))
+		for b := range file.All() {
+			r.must(r.store.Migrate(t.Context(), Key(b.Cid())))
+		}
+		if r.store.EndRound(t.Context()); !strings.Contains(log.String(), want) {
+			t.Errorf("round %d logged %q, want %q", round, log.String(), want)
 		}
 	}
 }

@@ -1,16 +1,25 @@
 package blockrepo
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"sync"
 
 	ds "github.com/ipfs/go-datastore"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
 // VerifyPacks implements packscrub.Packs.Verify.
 func (s *Store) VerifyPacks(ctx context.Context, pass packscrub.Pass) error {
+	if s.disks != nil {
+		s.disks.store.migration.begin(pass.Round)
+		s.disks.store.mayPackSmall() // so that the round migrates after a crash too
+	}
 	packs := s.packs()
 	if packs == nil {
 		return nil
@@ -21,6 +30,51 @@ func (s *Store) VerifyPacks(ctx context.Context, pass packscrub.Pass) error {
 			_, _ = s.Get(ctx, block) // records it, unless it was repaired or deleted meanwhile
 		}
 	})
+}
+
+var errVersionTooLow = fmt.Errorf("the cluster version was below %d; upgrade all peers and unset cluster.hold_version", api.PromisesSince)
+
+// migrationTally counts the moves from the database to packs since a round began or the store was opened.
+type migrationTally struct {
+	mu          sync.Mutex
+	round       packscrub.Round
+	moved, left int
+	reason      error // the latest for which blocks were left
+}
+
+func (t *migrationTally) begin(round packscrub.Round) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.round != round {
+		t.round, t.moved, t.left, t.reason = round, 0, 0, nil
+	}
+}
+
+func (t *migrationTally) add(moved, left int, reason error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.moved, t.left, t.reason = t.moved+moved, t.left+left, cmp.Or(reason, t.reason)
+}
+
+// EndRound implements packscrub.Packs.EndRound.
+func (s *Store) EndRound(ctx context.Context) {
+	if s.disks == nil {
+		return
+	}
+	h := s.disks.store
+	if h.toMove.migrating.Swap(false) {
+		_ = h.moveKeys(ctx, h.toMove.take(0)) // the tally has the error
+	}
+	t, allowed := &h.migration, h.mayPackSmall()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case t.left > 0:
+		s.corrupt.logger.Info("the scrub could not migrate all blocks to packs; the next one tries again",
+			"moved", t.moved, "left", t.left, "reason", cmp.Or(t.reason, errors.New("a disk failed")))
+	case allowed:
+		s.corrupt.logger.Info("the scrub left no blocks to migrate to packs", "moved", t.moved)
+	}
 }
 
 // VerifiedSize is pack.Verified.Size, except for blocks that were found corrupt since.

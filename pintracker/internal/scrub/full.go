@@ -191,6 +191,9 @@ func (s *Scrubber) scrubRemaining(ctx context.Context) error {
 			return err
 		}
 		if len(page) == 0 {
+			if s.link.Packs != nil {
+				s.link.Packs.EndRound(ctx)
+			}
 			return s.progress.endRound(ctx)
 		}
 		for _, e := range page {

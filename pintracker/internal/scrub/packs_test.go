@@ -39,6 +39,8 @@ func newPackedPeer(bytes uint64) *packedPeer {
 	return p
 }
 
+func (*packedPeer) EndRound(context.Context) {}
+
 func (p *packedPeer) Uses() uint64 {
 	if p.used.Load() {
 		p.uses.Add(1)
