@@ -65,8 +65,8 @@ func (p *Pinset) Apply(index uint64, commands [][]byte) ([]any, error) {
 		return nil, p.failed
 	}
 	p.cache.Fit(p.Size())
-	p.cache.OffsetMemTables(g.db)
 	p.notify()
+	p.cache.OffsetMemTables(g.db)
 	return results, nil
 }
 

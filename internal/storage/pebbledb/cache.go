@@ -10,8 +10,8 @@ const (
 	// A cache has its smallest size up to cachedPins, and then grows in proportion, in steps of cacheStep.
 	cachedPins = 1_000_000
 	cacheStep  = 1 << 20
-	// memTableCheck is how often OffsetMemTables reads a database's metrics.
-	memTableCheck = 100 * time.Millisecond
+	// memTableCheck is how often OffsetMemTables reads a database's metrics, which may wait for a sync.
+	memTableCheck = time.Second
 )
 
 // Cache is a block cache whose size follows the number of pins. What must be cached are the tables'
