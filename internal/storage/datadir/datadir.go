@@ -67,9 +67,9 @@ func EnsureDir(dir string) error {
 // identity or cluster must not continue with the old Raft log and pinset.
 func CheckComplete(dir string) error {
 	if isMoving(dir) {
-		return api.Errorf(api.CodeInternal, "%s shows that this data directory was moved, or is an unfinished copy: "+
+		return api.Errorf(api.CodeInternal, "%s is missing, and %s shows that this data directory was moved, or is an unfinished copy: "+
 			"finish the move and start the peer from the new directory (docs/operations/disks.md). "+
-			"Do not restore %s in the old one, because its Raft log must not be used again", filepath.Join(dir, movingFile), identityFile)
+			"Do not restore the identity in the old one, because its Raft log must not be used again", filepath.Join(dir, identityFile), movingFile)
 	}
 	needs := []struct {
 		name     string
