@@ -78,8 +78,9 @@ func (p *publicPeer) await(done func(context.Context) bool) {
 	}
 }
 
-// addNumberedFiles adds distinct files in chunks of 16 bytes, with otherwise default options. If chunked, three
-// of four have two chunks, which makes 2.5 blocks a file. It returns the root, and calls each for the files.
+// addNumberedFiles adds distinct files in chunks of 16 bytes. If chunked, three of four have two chunks, which
+// makes 2.5 blocks a file, and they use CIDv1 with raw leaves, as the snapshots of Wikipedia do. It returns the root,
+// and calls each for the files.
 func (p *publicPeer) addNumberedFiles(from, to int, chunked bool, each func(api.Cid)) (root api.Cid) {
 	body, pipe := io.Pipe()
 	defer body.Close()
@@ -99,6 +100,9 @@ func (p *publicPeer) addNumberedFiles(from, to int, chunked bool, each func(api.
 	}()
 	params := api.NewAddParams()
 	params.Chunker = "size-16"
+	if chunked {
+		params.CidVersion, params.RawLeaves = 1, true
+	}
 	p.must(p.rest.Add(p.b.Context(), body, form.FormDataContentType(), params, func(out api.AddedOutput) error {
 		if root = out.Cid; strings.Contains(out.Name, "/") {
 			each(out.Cid)
@@ -212,9 +216,11 @@ func BenchmarkLargeDAG(b *testing.B) {
 			p.must(err)
 			return info.PeerMap[p.id.String()].Status == api.StatusUnpinned
 		})
-		if removed := p.collectGarbage(); removed < uint64(blocks) {
+		removed := p.collectGarbage()
+		if removed < uint64(blocks) {
 			b.Fatalf("GC removed only %d blocks", removed)
 		}
+		b.ReportMetric(float64(removed), "blocks")
 	})
 	b.ReportMetric(0, "ns/op")
 }
