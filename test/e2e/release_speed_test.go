@@ -57,7 +57,7 @@ func BenchmarkAgainstRelease(b *testing.B) {
 		{"add-16MiB/clients=1", 1, 3, add(16 << 20)},
 	} {
 		b.Run(work.name, func(b *testing.B) {
-			clusters := []*testCluster{newClusterOf(b, releaseProgram(b, shardsRelease, "cluster-service"), 3, nil), newClusterOf(b, "", 3, nil)}
+			clusters := []*testCluster{newClusterOf(b, baselineProgram(b), 3, nil), newClusterOf(b, "", 3, nil)}
 			work.compare(b, clusters)
 		})
 	}
@@ -78,7 +78,7 @@ func BenchmarkFormsAgainstRelease(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			settings, params := map[string]string{"CLUSTER_IPFS_READ_CACHE": "0"}, api.NewAddParams()
 			params.Shard, params.Erasure, params.ReplicationFactorMin, params.ReplicationFactorMax = form.Shard, form.Erasure, 2, 2
-			clusters := []*testCluster{newClusterOf(b, releaseProgram(b, shardsRelease, "cluster-service"), 3, settings), newClusterOf(b, "", 3, settings)}
+			clusters := []*testCluster{newClusterOf(b, baselineProgram(b), 3, settings), newClusterOf(b, "", 3, settings)}
 			var root api.Cid
 			add := func(p *testPeer, n uint64) (err error) {
 				root, err = p.addBytes(b.Context(), numberedContent(n, size), params)

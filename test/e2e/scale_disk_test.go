@@ -17,12 +17,12 @@ import (
 
 // BenchmarkOneDisk adds and reads a file of BENCH_BYTES on single peers, with default settings and with one
 // disk in ipfs.disks, and reports their median speeds as multiples of the first peer's. That peer runs
-// claimsRelease, which has no ipfs.disks, if RELEASES is set, and otherwise this tree. The peers
+// the baseline release with default settings if RELEASES is set, and otherwise this tree. The peers
 // take turns in BENCH_ROUNDS rounds.
 func BenchmarkOneDisk(b *testing.B) {
 	baseline, program := "tree", ""
 	if os.Getenv("RELEASES") != "" {
-		baseline, program = claimsRelease, releaseProgram(b, claimsRelease, "cluster-service")
+		baseline, program = baselineRelease(), baselineProgram(b)
 	}
 	b.Run("baseline="+baseline, func(b *testing.B) {
 		sides := []diskSide{{name: "baseline", program: program}, {name: "default"}, {name: "listed", listed: true}}

@@ -17,12 +17,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// againstClaimsRelease runs a benchmark with claimsRelease, if RELEASES is set, and then with this tree.
-func againstClaimsRelease(b *testing.B, run func(b *testing.B, program string)) {
-	b.Run(claimsRelease, func(b *testing.B) { run(b, releaseProgram(b, claimsRelease, "cluster-service")) })
-	b.Run("tree", func(b *testing.B) { run(b, "") })
-}
-
 // BenchmarkPinsOfLocalBlocks measures 4,000 pins from 64 clients until each has two complete copies. Each
 // is of a 1 KiB block that only the peer that receives the request has. That is first the leader for
 // all pins, and then each peer in turn.
@@ -30,7 +24,7 @@ func BenchmarkPinsOfLocalBlocks(b *testing.B) {
 	const pins = 4000
 	for _, n := range []int{3, 10, 20} {
 		b.Run(fmt.Sprint("peers=", n), func(b *testing.B) {
-			againstClaimsRelease(b, func(b *testing.B, program string) {
+			paired(b, func(b *testing.B, program string) {
 				c, random := newLargeCluster(b, program, n), rand.NewChaCha8([32]byte{})
 				c.leader().pinConcurrently(inlineCid, 1, time.Duration(n)*time.Second/2) // grows the heaps, as in measureWrites
 				c.pinLocalBlocks(c.peers, pins/4, random)                                // opens the connections
@@ -123,7 +117,7 @@ func BenchmarkPinFromOutside(b *testing.B) {
 		connected bool // the peers have dialled the origin for an earlier pin
 	}{{2, false}, {2, true}, {3, true}} {
 		b.Run(fmt.Sprintf("copies=%d,connected=%t", setup.copies, setup.connected), func(b *testing.B) {
-			againstClaimsRelease(b, func(b *testing.B, program string) {
+			paired(b, func(b *testing.B, program string) {
 				c := origin.newCluster(b, program, setup.connected, nil)
 				sent, cpu := origin.sent(), c.cpuTime()
 				b.ReportMetric(origin.timePin(c, root, setup.copies).Seconds(), "s")
@@ -144,7 +138,7 @@ func BenchmarkTreeFromOutside(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	againstClaimsRelease(b, func(b *testing.B, program string) {
+	paired(b, func(b *testing.B, program string) {
 		c, wants := origin.newCluster(b, program, false, nil), 0
 		b.ReportMetric(origin.timePin(c, file, 2).Seconds(), "file-s")
 		b.ReportMetric(origin.timePin(c, tree, 2).Seconds(), "tree-s")
@@ -171,7 +165,7 @@ func BenchmarkSmallPinFromOutside(b *testing.B) {
 			files[size] = append(files[size], origin.addRandom(size<<10))
 		}
 	}
-	againstClaimsRelease(b, func(b *testing.B, program string) {
+	paired(b, func(b *testing.B, program string) {
 		c := origin.newCluster(b, program, true, nil)
 		for size, roots := range files {
 			var times []time.Duration

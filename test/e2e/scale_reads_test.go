@@ -114,8 +114,8 @@ func BenchmarkRead(b *testing.B) {
 		read(holder, "gateway") // fills the page cache
 		before := other.repositoryBytes()
 		for _, route := range readRoutes {
-			if route == "rest" && program != "" {
-				continue // the last release has no such route
+			if route == "rest" && program != "" && baselineRelease() == lastRelease {
+				continue // that release has no such route
 			}
 			local, localCPU := read(holder, route)
 			remote, remoteCPU := read(other, route)

@@ -82,8 +82,7 @@ func withStuckPins(b *testing.B, measure func(b *testing.B, c *testCluster, pin 
 		})
 		b.ReportMetric(0, "ns/op")
 	}
-	b.Run(claimsRelease, func(b *testing.B) { run(b, releaseProgram(b, claimsRelease, "cluster-service")) })
-	b.Run("tree", func(b *testing.B) { run(b, "") })
+	paired(b, run)
 }
 
 // statusCalls returns how often some peers have asked others for the status of pins.

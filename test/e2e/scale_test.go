@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -12,10 +13,20 @@ import (
 	"time"
 )
 
-// paired runs a benchmark with the last release, if RELEASES is set, and then with this tree.
+// baselineRelease returns the release that benchmarks compare with: BENCH_RELEASE, or else the newest.
+func baselineRelease() string {
+	return cmp.Or(os.Getenv("BENCH_RELEASE"), allReleases[len(allReleases)-1])
+}
+
+// baselineProgram returns its cluster-service. It skips the benchmark unless RELEASES is set.
+func baselineProgram(b *testing.B) string {
+	return releaseProgram(b, baselineRelease(), "cluster-service")
+}
+
+// paired runs a benchmark with the baseline release, if RELEASES is set, and then with this tree.
 // program is the argument for newClusterOf.
 func paired(b *testing.B, run func(b *testing.B, program string)) {
-	b.Run(lastRelease, func(b *testing.B) { run(b, releaseProgram(b, lastRelease, "cluster-service")) })
+	b.Run(baselineRelease(), func(b *testing.B) { run(b, baselineProgram(b)) })
 	b.Run("tree", func(b *testing.B) { run(b, "") })
 }
 

@@ -115,7 +115,7 @@ func BenchmarkSyncOneByte(b *testing.B) {
 					p.kill()
 				}
 			}
-			measure(releaseProgram(b, claimsRelease, "cluster-service"), "add", "-r")
+			measure(baselineProgram(b), "add", "-r")
 			measure("", "sync")
 			b.ReportMetric(0, "ns/op")
 		})
