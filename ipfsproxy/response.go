@@ -61,7 +61,8 @@ func (a *response) encode(v output) error {
 	if a.out != a.queue {
 		return a.flush()
 	}
-	if a.stream || !a.uploading() && a.queue.Len() > maxBuffered {
+	direct := a.w.buffer == nil // no reverse proxy or HTTP/1.0 client needs the upload to end first
+	if a.stream || !a.uploading() && a.queue.Len() > maxBuffered || direct && a.queue.HalfFull() {
 		return a.release()
 	}
 	return nil

@@ -1,6 +1,7 @@
 package ipfsproxy
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
@@ -121,6 +123,43 @@ func TestSpoolFullDuringAdd(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A directory of millions of files has a longer response than a spool holds, so it must begin during the upload.
+func TestLongAddResponseBeginsDuringUpload(t *testing.T) {
+	const outputs = 700
+	spools, err := spool.Open(t.TempDir(), spool.Limits{Each: 1 << 20, Small: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	begun := make(chan struct{})
+	server, handling := spoolServer(t, Deps{Spools: spools, Adder: verboseAdder{outputs, func() error {
+		select {
+		case <-begun:
+			return nil
+		case <-time.After(30 * time.Second):
+			return errors.New("the response has not begun")
+		}
+	}}})
+	conn, err := net.Dial("tcp", server.Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	direct := strings.Replace(uploadOf("/api/v0/add", "HTTP/1.1", 1, "x"), "Host: x", "Host: "+conn.RemoteAddr().String(), 1)
+	if _, err := io.WriteString(conn, direct); err != nil {
+		t.Fatal(err)
+	}
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if close(begun); err != nil {
+		t.Fatal(err)
+	}
+	body, err := io.ReadAll(response.Body)
+	if lines := bytes.Count(body, []byte("\n")); err != nil || response.StatusCode != http.StatusOK || lines != outputs {
+		t.Errorf("%s with %d lines, %v: %.100s", response.Status, lines, err, body)
+	}
+	handling.Wait()
+	checkSpoolsEmpty(t, "a long add", spools)
 }
 
 // A node response that overflows the spool is streamed to an HTTP/1.0 client.
