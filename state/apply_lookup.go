@@ -92,7 +92,7 @@ func (t *txPins) resolve(commands []statepb.Command) ([]*txPin, error) {
 const prefetchThreshold = 32
 
 func (t *txPins) prefetch(all []txPin, order []int) error {
-	it, err := t.g.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
+	it, err := t.g.newLookupIter()
 	if err != nil {
 		return fmt.Errorf("read pins: %w", err)
 	}

@@ -75,6 +75,11 @@ func (g *generation) cached() cachedState {
 	return g.cachedState
 }
 
+// newLookupIter returns an iterator for looking up pins with SeekPrefixGE.
+func (g *generation) newLookupIter() (*pebble.Iterator, error) {
+	return g.db.NewIter(pebbledb.LookupOptions(g.cached().meta.Pins, maxCacheBytes))
+}
+
 type token struct {
 	expiresAt int64 // unix seconds
 	usedBy    peer.ID

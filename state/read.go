@@ -175,7 +175,7 @@ func (g *generation) getRecent(cids []cid.Cid, pins []api.Pin) (rest []pinLookup
 // getStored performs the lookups in the database and returns how many found nothing.
 func (g *generation) getStored(cids []cid.Cid, pins []api.Pin, rest []pinLookup) (missed int, err error) {
 	slices.SortFunc(rest, func(a, b pinLookup) int { return bytes.Compare(a.key, b.key) })
-	it, err := g.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
+	it, err := g.newLookupIter()
 	if err != nil {
 		return 0, err
 	}

@@ -58,3 +58,10 @@ func (c *Cache) OffsetMemTables(db *pebble.DB) {
 	c.checked, c.endOffset = time.Now(), c.Reserve(int(-extra))
 	end()
 }
+
+// LookupOptions returns the options of an iterator that looks up single keys among that many. It uses the Bloom
+// filters of the last level only while they take at most a quarter of the largest cache. A filter that is not cached
+// is read in full for each lookup, which costs far more than the read that it may save.
+func LookupOptions(keys uint64, cacheBytes int64) *pebble.IterOptions {
+	return &pebble.IterOptions{UseL6Filters: keys*filterBits/8 <= uint64(cacheBytes)/4}
+}

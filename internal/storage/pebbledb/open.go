@@ -34,6 +34,9 @@ type Config struct {
 // memory use and WAL replay. Halving it doubles the compactions of a large bulk write.
 const MemTableBytes = 16 << 20
 
+// filterBits is the size of the Bloom filters, per key.
+const filterBits = 10
+
 // Open opens or creates the database in dir. Writers must check the fence's Err before relying on a
 // write. Corruption is reported as ErrDamaged.
 func Open(dir string, c Config) (*pebble.DB, *fencefs.Fence, error) {
@@ -78,9 +81,9 @@ func (c Config) options(dir string, fence *fencefs.Fence) *pebble.Options {
 			}
 		}},
 	}
-	// Most lookups are for absent keys. Bloom filters answer them without reading a block, for 10 bits per key.
+	// Most lookups are for absent keys. Bloom filters answer them without reading a block.
 	for i := range o.Levels {
-		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
+		o.Levels[i].FilterPolicy = bloom.FilterPolicy(filterBits)
 	}
 	if c.Bursts != nil {
 		o.Experimental.CompactionScheduler = c.Bursts

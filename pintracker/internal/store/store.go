@@ -63,6 +63,8 @@ type Store struct {
 	bursts *pebbledb.Bursts // notified of new records
 	cache  *pebbledb.Cache  // resized by the writer; valid while db is open
 
+	cacheBytes int64 // the largest size of cache
+
 	// disk remembers the first failed write, after which every change is refused.
 	disk *fencefs.Fence
 
@@ -122,7 +124,7 @@ func openDatabase(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) 
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{db: db, disk: disk, bursts: bursts, cache: cache}
+	s := &Store{db: db, disk: disk, bursts: bursts, cache: cache, cacheBytes: cacheBytes}
 	if err := errors.Join(s.load(), disk.Err()); err != nil {
 		return nil, errors.Join(pebbledb.MarkCorrupt(err), db.Close())
 	}
@@ -324,7 +326,7 @@ func (s *Store) Each(cids []cid.Cid, fn func(i int, rec record.Record, known boo
 		if n < minKeysForIterator {
 			return lookUp(s.read)
 		}
-		it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
+		it, err := s.db.NewIter(pebbledb.LookupOptions(s.Count(api.StatusUndefined), s.cacheBytes))
 		if err != nil {
 			return fmt.Errorf("read status records: %w", err)
 		}

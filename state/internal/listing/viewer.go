@@ -27,7 +27,7 @@ type Viewer struct {
 
 // NewViewer returns a Viewer of a snapshot. It must be closed.
 func NewViewer(snapshot pebble.Reader, namespace string) (*Viewer, error) {
-	pins, err := snapshot.NewIter(&pebble.IterOptions{UseL6Filters: true})
+	pins, err := snapshot.NewIter(nil) // without the last level's filters, because most CIDs are pinned
 	if err != nil {
 		return nil, fmt.Errorf("read pins: %w", err)
 	}
