@@ -189,15 +189,21 @@ func (p *publicPeer) peak() (resident, heap float64) {
 	return resident, heap
 }
 
+// step runs a part of a benchmark, and logs and returns its peak.
+func (p *publicPeer) step(name string, run func()) (resident, heap float64) {
+	began := time.Now()
+	run()
+	resident, heap = p.peak()
+	p.b.Logf("%s: %.0f s, %.0f MiB resident, %.0f MiB live heap, %d MiB on disk", name, time.Since(began).Seconds(), resident, heap, dirSize(p.dir)>>20)
+	return resident, heap
+}
+
 // BenchmarkLargeDAG adds, pins, keeps and removes one directory of over SCALE_BLOCKS tiny blocks (default two million)
 // on a public peer. It reports the time and the peak memory of each step.
 func BenchmarkLargeDAG(b *testing.B) {
 	blocks, p := gendag.Blocks(2_000_000), newPublicPeer(b, "")
 	step := func(name string, run func()) {
-		began := time.Now()
-		run()
-		resident, heap := p.peak()
-		b.Logf("%s: %.0f s, %.0f MiB resident, %.0f MiB live heap, %d MiB on disk", name, time.Since(began).Seconds(), resident, heap, dirSize(p.dir)>>20)
+		resident, _ := p.step(name, run)
 		b.ReportMetric(resident, name+"-MiB")
 	}
 	var root api.Cid
@@ -226,41 +232,39 @@ func BenchmarkLargeDAG(b *testing.B) {
 }
 
 // BenchmarkPublicMemory measures the peak memory of a public peer that restarts and then announces, collects and scrubs
-// at once. It does so with a third of LARGE_PINS pins (default 600,000) and of SCALE_BLOCKS blocks (default three million),
-// then with all pins, and then with all blocks too. The differences give the bytes per pin and per block. They are upper
-// bounds, because they include caches that are still filling. SCALE_PROVIDE sets ipfs.provide.
+// at once. It does so with a third of LARGE_PINS pins (default 600,000) of one block each, and then with all. The
+// difference gives the bytes per pin. Below three million pins it includes caches that still grow. SCALE_PROVIDE sets
+// ipfs.provide.
 func BenchmarkPublicMemory(b *testing.B) {
-	pins := int(envNumber(b, "LARGE_PINS", 600_000))
-	files := gendag.Blocks(3_000_000)
-	if files/3 < pins {
-		b.Fatal("each pin is a file of the first third, so SCALE_BLOCKS must be at least three times LARGE_PINS")
-	}
+	const batch = 100_000
+	all := int(envNumber(b, "LARGE_PINS", 600_000))
 	paired(b, func(b *testing.B, program string) {
 		p := newPublicPeer(b, program)
-		var added []api.Cid
-		var resident, heap [3]float64
-		pinned, stored := 0, 0
-		for i, size := range [3]struct{ pins, files int }{{pins / 3, files / 3}, {pins, files / 3}, {pins, files}} {
-			for ; stored < size.files; stored = min(stored+20_000, size.files) {
-				p.addNumberedFiles(stored, min(stored+20_000, size.files), false, func(c api.Cid) { added = append(added[:min(len(added), pins)], c) })
-			}
-			p.pinAll(added[pinned:size.pins])
-			pinned = size.pins
-			p.restartToAnnounce()
-			p.maintain()
-			p.awaitAnnounced(pinned)
-			resident[i], heap[i] = p.peak()
-			b.Logf("%d pins, %d blocks: %.0f MiB resident, %.0f MiB live heap", pinned, stored, resident[i], heap[i])
+		var resident, heap [2]float64
+		pinned := 0
+		for i, pins := range []int{all / 3, all} {
+			p.step(fmt.Sprint("write ", pins), func() {
+				for ; pinned < pins; pinned = min(pinned+batch, pins) {
+					var added []api.Cid
+					p.addNumberedFiles(pinned, min(pinned+batch, pins), false, func(c api.Cid) { added = append(added, c) })
+					p.pinAll(added)
+				}
+			})
+			resident[i], heap[i] = p.step(fmt.Sprint("maintain ", pins), func() {
+				p.restartToAnnounce()
+				p.maintain()
+				p.awaitAnnounced(pins)
+			})
 		}
-		for name, peak := range map[string][3]float64{"rss": resident, "heap": heap} {
-			b.ReportMetric(peak[2], name+"-MiB")
-			b.ReportMetric((peak[1]-peak[0])*(1<<20)/float64(pins-pins/3), name+"-B/pin")
-			b.ReportMetric((peak[2]-peak[1])*(1<<20)/float64(files-files/3), name+"-B/block")
+		for name, peak := range map[string][2]float64{"rss": resident, "heap": heap} {
+			b.ReportMetric(peak[1], name+"-MiB")
+			b.ReportMetric((peak[1]-peak[0])*(1<<20)/float64(all-all/3), name+"-B/pin")
 		}
 		b.ReportMetric(0, "ns/op")
 	})
 }
 
+// pinAll pins CIDs and waits until the leader has recorded their completion, so that no backlog remains.
 func (p *publicPeer) pinAll(cids []api.Cid) {
 	lines := func(yield func(api.BulkLine) bool) {
 		for _, c := range cids {
@@ -269,14 +273,18 @@ func (p *publicPeer) pinAll(cids []api.Cid) {
 			}
 		}
 	}
-	if len(cids) > 0 {
-		for result, err := range p.rest.Bulk(p.b.Context(), lines, "") {
-			if err != nil || result.Err != nil {
-				p.b.Fatal(err, result.Err)
-			}
+	for result, err := range p.rest.Bulk(p.b.Context(), lines, "") {
+		if err != nil || result.Err != nil {
+			p.b.Fatal(err, result.Err)
 		}
 	}
 	p.awaitPinned()
+	p.await(func(ctx context.Context) bool {
+		metrics, err := p.metrics(ctx)
+		p.must(err)
+		awaited, reported := metrics["holdfast_events_awaited_pins"]
+		return reported && awaited == 0
+	})
 }
 
 // restartToAnnounce restarts the peer so that it begins a new reprovide cycle.
