@@ -69,14 +69,7 @@ func (g guardedFS) Stat(name string) (vfs.FileInfo, error) {
 
 // ReadAt opens a file, reads from it and closes it, as one call to the disk rather than three.
 func (v *Volume) ReadAt(path string, data []byte, at int64) (int, error) {
-	n, err := call(v, func() (int, error) {
-		file, err := v.raw.Open(path)
-		if err != nil {
-			return 0, err
-		}
-		defer file.Close()
-		return file.ReadAt(data, at)
-	})
+	n, err := call(v, func() (int, error) { return readAt(v.raw, path, data, at) })
 	if v.own {
 		return n, err
 	}

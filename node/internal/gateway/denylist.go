@@ -162,6 +162,7 @@ func (b filteredBackend) ResolvePath(ctx context.Context, p path.ImmutablePath) 
 
 func (b filteredBackend) Get(ctx context.Context, p path.ImmutablePath,
 	ranges ...boxo.ByteRange) (boxo.ContentPathMetadata, *boxo.GetResponse, error) {
+	growStack()
 	if err := b.checkRead(ctx, p.String()); err != nil {
 		return boxo.ContentPathMetadata{}, nil, err
 	}
