@@ -282,8 +282,7 @@ func (p *publicPeer) pinAll(cids []api.Cid) {
 	p.await(func(ctx context.Context) bool {
 		metrics, err := p.metrics(ctx)
 		p.must(err)
-		awaited, reported := metrics["holdfast_events_awaited_pins"]
-		return reported && awaited == 0
+		return metrics["holdfast_events_awaited_pins"] == 0 // absent in releases without events
 	})
 }
 

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// readRoutes are the ways to download a file. The proxy is last, because in the last release it
+// readRoutes are the ways to download a file. The proxy is last, because in 69fcfb8 it
 // leaves a copy.
 var readRoutes = []string{"gateway", "rest", "cat"}
 

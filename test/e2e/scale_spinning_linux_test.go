@@ -40,16 +40,16 @@ func BenchmarkSpinningDisk(b *testing.B) {
 	} {
 		b.Run(row.name, func(b *testing.B) {
 			b.Run("kubo", func(b *testing.B) { row.run(newSpinningKubo(b)) })
-			spinPaired(b, func(b *testing.B, program string) { row.run(newSpinningPeer(b, program, nil, settings)) })
+			paired(b, func(b *testing.B, program string) { row.run(newSpinningPeer(b, program, nil, settings)) })
 		})
 	}
 	b.Run("pin-during-add", func(b *testing.B) {
-		spinPaired(b, func(b *testing.B, program string) {
+		paired(b, func(b *testing.B, program string) {
 			spinPinDuringAdd(b, func(member *spinningNode) *spinningNode { return newSpinningPeer(b, program, member, settings) })
 		})
 	})
 	b.Run("pin-with-log-disk", func(b *testing.B) { // the data directory and the repository have a spinning disk each
-		spinPaired(b, func(b *testing.B, program string) {
+		paired(b, func(b *testing.B, program string) {
 			spinPinDuringAdd(b, func(member *spinningNode) *spinningNode {
 				blocks := newSpinningDisk(b)
 				defer blocks.Delayed.Store(true)
@@ -58,11 +58,6 @@ func BenchmarkSpinningDisk(b *testing.B) {
 			})
 		})
 	})
-}
-
-func spinPaired(b *testing.B, run func(b *testing.B, program string)) {
-	b.Run(shardsRelease, func(b *testing.B) { run(b, releaseProgram(b, shardsRelease, "cluster-service")) })
-	b.Run("tree", func(b *testing.B) { run(b, "") })
 }
 
 // measureRead measures a command that reads a pin of the given size with cold caches.
