@@ -22,6 +22,8 @@ const (
 	moveShare = 32
 	// A migration compacts the database whenever it has moved 1/reclaimShare of it, and at least a pack.
 	reclaimShare = 10
+	// At the end of a scrub a smaller share is enough. The few new blocks that any scrub moves are not.
+	finalReclaimShare = 100
 )
 
 // moveQueue lists blocks that are in the database and belong in a pack, in the order for that pack. It is

@@ -244,3 +244,26 @@ func TestMigrationOutcomeIsLogged(t *testing.T) {
 		}
 	}
 }
+
+// The last blocks of a migration are too few for a compaction on the way.
+func TestEndOfMigrationFreesTheDatabase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &countedRepo{T: t, fs: countfs.New(vfs.NewMem())}
+		r.open(nodeseam.Limits{})
+		defer func() { r.must(r.store.Close()) }()
+		r.store.PackSmallBlocksIf(func() bool { return false })
+		file := gendag.File{Leaves: 200, LeafBytes: 16 << 10}
+		r.add(64, file)
+		r.open(nodeseam.Limits{})
+		time.Sleep(5 * time.Minute) // Pebble does not rewrite a new blob file
+		for b := range file.All() {
+			r.must(r.store.Migrate(t.Context(), Key(b.Cid())))
+		}
+		r.store.EndRound(t.Context())
+		time.Sleep(5 * time.Minute)
+		if used, size := blobAndPackBytes(r.fs), file.Leaves*file.LeafBytes; used > size*11/10 {
+			t.Errorf("%d bytes of content take %d", size, used)
+		}
+		r.read(file)
+	})
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
@@ -64,6 +65,9 @@ func (s *Store) EndRound(ctx context.Context) {
 	h := s.disks.store
 	if h.toMove.migrating.Swap(false) {
 		_ = h.moveKeys(ctx, h.toMove.take(0)) // the tally has the error
+		if err := h.reclaimMigrated(ctx, int64(pebbledb.Bytes(h.db.DB)/finalReclaimShare)); err != nil && ctx.Err() == nil {
+			s.corrupt.logger.Warn("cannot free the space of migrated blocks in the database; a later GC does", "error", err)
+		}
 	}
 	t, allowed := &h.migration, h.mayPackSmall()
 	t.mu.Lock()
