@@ -101,9 +101,10 @@ func TestDeploymentByHand(t *testing.T) {
 	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	begun := time.Now()
-	d := deploy(t)
+	d := deployWithDomains(t)
+	fmt.Printf("Caddy: %s\nDNS records: %s\n", d.Caddy.IP, d.ZoneFile())
 	for _, m := range []*fixture.Machine{d.Admin.Machine, d.Alice.Machine, d.Bob.Machine, d.Outside.Machine,
-		d.Peers[0].Machine, d.Peers[1].Machine, d.Peers[2].Machine} {
+		d.Peers[0].Machine, d.Peers[1].Machine, d.Peers[2].Machine, d.NewPeer("spare").Machine} {
 		fmt.Printf("shell on %s: %s\n", m.IP, m.Wrapper("bash"))
 	}
 	fmt.Printf("%+v\noutside Kubo: %s\nlogin: %s:%s\nready after %.1f s; end it with Ctrl-C or kill %d\n",

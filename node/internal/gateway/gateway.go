@@ -77,7 +77,7 @@ func New(c Config) (http.Handler, error) {
 	paths.Handle("/ipns/", handler)
 	c.mountRouting(config, paths)
 	hosts := relativeListings(boxo.NewHostnameHandler(config, backend, paths))
-	return acceptConnect(boxo.NewHeaders(nil).WithDeprecatedXIpfsPath().ApplyCors().Wrap(hosts)), nil
+	return acceptConnect(c.withDomainCheck(boxo.NewHeaders(nil).WithDeprecatedXIpfsPath().ApplyCors().Wrap(hosts))), nil
 }
 
 // acceptConnect lets browsers use the gateway as their HTTP proxy, to reach subdomains without DNS.
