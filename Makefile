@@ -16,7 +16,7 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64 windows/amd64
 VERSION   ?=
 CGO       ?= 0
 
-.PHONY: build dist packages image install compose test slow race e2e deployment busy compat bacalhau release-check sim combined combined-processes same-forms isolated fuzz bench cover lint references
+.PHONY: tags build dist packages image install compose test slow race e2e deployment busy compat bacalhau release-check sim combined combined-processes same-forms isolated fuzz bench cover lint references
 
 build: ## both binaries in bin/, stamped with the commit
 	go build -ldflags '$(LDFLAGS)' -o bin/ ./cluster-service ./cluster-ctl
@@ -115,6 +115,10 @@ cover:
 lint: ## go vet, staticcheck and the project's own rules
 	.ci/lint
 	go test -count 1 ./internal/testing/lint
+
+tags: ## tag the first four releases, unless they are tagged
+	for release in v0.1.0:bd7d4ba v0.2.0:69fcfb8 v0.3.0:143d6d8e v0.4.0:86abade4; do tag=$${release%:*}; \
+		git show-ref -q --tags $$tag || git tag -a -m "Holdfast $$tag" $$tag $${release#*:} || exit; done
 
 references: ## regenerate the reference pages from the code
 	UPDATE_REFERENCES=1 go test -count 1 -run '^TestPage' ./cluster-ctl ./cluster-service ./config ./restapi/... ./rpc ./state ./internal/observe/telemetry ./internal/observe/alerts/catalog

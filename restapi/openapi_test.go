@@ -16,6 +16,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/version"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 )
 
@@ -45,7 +46,7 @@ func openAPI(t *testing.T, routes []route.Route, examples map[string]response) s
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)
 	for _, section := range []object{
-		{"info": object{"title": "Holdfast", "version": "0.1.0", "summary": "The REST API of a peer.", "license": object{"name": "Apache-2.0", "identifier": "Apache-2.0"}}},
+		{"info": object{"title": "Holdfast", "version": version.Version, "summary": "The REST API of a peer.", "license": object{"name": "Apache-2.0", "identifier": "Apache-2.0"}}},
 		{"servers": []object{{"url": "http://127.0.0.1:9094"}}},
 		{"security": []object{{"basic": []string{}}, {"bearer": []string{}}, {}}},
 		{"paths": paths},

@@ -267,7 +267,11 @@ func dailyCommands(t *testing.T, p *testPeer, ctl string) {
 	id := strings.Fields(run("Qm", "add", "-Q", "--wait", "--name", "first", file))[0]
 	run(p.name, "id")
 	run(p.name, "peers", "ls")
-	run("0.1.0", "version")
+	release, err := p.rest.Version(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	run(release.Version, "version")
 	run("PINNED", "status", id)
 	run("PINNED", "pin", "add", "--wait", "--name", "second", "--metadata", "a=b", "--expire-in", "2h", id)
 	run(`"second"`, "--enc", "json", "pin", "ls")
