@@ -12,7 +12,7 @@ type Overview struct {
 	Time   time.Time `json:"time"`   // the peer's clock
 	Health Verdict   `json:"health"` // from the reports alone; GET /health/check also contacts the peers
 	Alerts []Alert   `json:"alerts"` // newest first
-	// Pins is the number of CIDs in the pinset. Each counts once, whatever its replicas and namespaces.
+	// Pins is the number of CIDs in the pinset, without shards and the trash. Each counts once, whatever its replicas and namespaces.
 	Pins     uint64         `json:"pins"`
 	Replicas ReplicaCounts  `json:"replicas"` // sum over the peers, plus the replicas of removed peers
 	Capacity Capacity       `json:"capacity"` // sum over the peers that report

@@ -46,7 +46,7 @@ type ID struct {
 	FreeBytes *uint64 `json:"free_bytes,omitempty"`
 	// RepoBytes is the size of the IPFS repository, as last reported to the leader; nil if unknown.
 	RepoBytes *uint64 `json:"repo_bytes,omitempty"`
-	// PinQueue is the number of pins queued or in progress, as last reported to the leader; nil if unknown.
+	// PinQueue is the number of pins queued or in progress: now if the peer answers, or else as last reported; nil if unknown.
 	PinQueue *uint64 `json:"pin_queue,omitempty"`
 	// UptimeSeconds is the time since the peer's process started; nil if not reported.
 	UptimeSeconds *float64 `json:"uptime_seconds,omitempty"`

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"slices"
@@ -85,7 +86,7 @@ func (c *Health) LocalID(ctx context.Context) (api.ID, error) {
 		}
 	}
 	uptime := time.Since(c.startedAt).Round(time.Second).Seconds()
-	id.UptimeSeconds = &uptime
+	id.UptimeSeconds, id.PinQueue = &uptime, new(c.deps.Tracker.Queued())
 	if c.deps.Term != nil {
 		id.Term, id.LeaderChanges = c.deps.Term()
 	}
@@ -129,7 +130,7 @@ func (c *Health) describe(id *api.ID, alerts []api.Alert) {
 		id.FreeBytes = &view.Report.FreeBytes
 	}
 	if view.Report.Version != "" {
-		id.RepoBytes, id.PinQueue, id.Tags = &view.Report.RepoBytes, &view.Report.PinQueue, view.Report.Tags
+		id.RepoBytes, id.PinQueue, id.Tags = &view.Report.RepoBytes, cmp.Or(id.PinQueue, &view.Report.PinQueue), view.Report.Tags
 	}
 	if view.State == api.PeerUnknown {
 		id.Lag = nil

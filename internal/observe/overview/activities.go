@@ -9,7 +9,7 @@ import (
 )
 
 // activities describes the work in progress, most urgent first.
-func (s *snapshot) activities() []api.Activity {
+func (s *snapshot) activities(found probes) []api.Activity {
 	out := append([]api.Activity{}, s.repairs()...)
 	out = append(out, s.drains()...)
 	if s.rebalancing {
@@ -18,10 +18,21 @@ func (s *snapshot) activities() []api.Activity {
 	if s.applyingPolicy {
 		out = append(out, s.moves(api.ActivityPolicy, api.RepairPolicy, "Applying the default pin options to existing pins"))
 	}
-	if left := s.Replicas.Pinning + s.Replicas.Queued; left > 0 {
+	if left := s.fetching(found); left > 0 {
 		out = append(out, api.Activity{Kind: api.ActivityFetch, Summary: "Fetching " + count(left, "replica", "replicas") + "."})
 	}
 	return append(out, s.maintenanceWindows()...)
+}
+
+// fetching counts the replicas that are queued or being fetched. Reports are seconds old, so it omits
+// the peers that have just answered with an empty queue.
+func (s *snapshot) fetching(found probes) (left uint64) {
+	for _, member := range s.Peers {
+		if now := found.answers[member.ID]; now.Error != "" || now.PinQueue == nil || *now.PinQueue > 0 {
+			left += member.Replicas.Pinning + member.Replicas.Queued
+		}
+	}
+	return left
 }
 
 // waiting returns why the moves of a source wait, without what the replicas alert already says.

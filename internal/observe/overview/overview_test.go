@@ -31,6 +31,7 @@ type world struct {
 	leader      peer.ID
 	frozen      peer.ID // does not answer calls
 	newAlert    string  // raised by c since its last report
+	queue       *uint64 // of each peer, when it is called
 	repair      api.Repair
 	repairCalls int
 	maintenance api.Span
@@ -55,6 +56,8 @@ func (w *world) Members() ([]api.Member, error) { return w.members, nil }
 func (w *world) Maintenance() api.Span          { return w.maintenance }
 func (w *world) Rebalance() api.RebalanceOrder  { return w.rebalance }
 func (w *world) Policy() api.PolicyOrder        { return api.PolicyOrder{} }
+
+func (w *world) Count(context.Context, api.PinFilter) (uint64, error) { return w.stats.Pins, nil }
 
 func (w *world) Webhooks(string) iter.Seq2[api.StoredWebhook, error] {
 	return func(yield func(api.StoredWebhook, error) bool) {
@@ -83,7 +86,7 @@ func (w *world) Repair(ctx context.Context) (api.Repair, error) {
 func (w *world) Peers(ctx context.Context) iter.Seq2[api.ID, error] {
 	return func(yield func(api.ID, error) bool) {
 		for _, m := range w.members {
-			id := api.ID{ID: m.ID}
+			id := api.ID{ID: m.ID, PinQueue: w.queue}
 			if m.ID == w.frozen {
 				id.Error = w.call(ctx, m.ID).Error()
 			} else if m.ID == "c" && w.newAlert != "" {

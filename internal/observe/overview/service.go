@@ -26,6 +26,7 @@ type Cluster interface {
 // Pinset gives the counters and the replicated settings of the local pinset.
 type Pinset interface {
 	Stats() state.Stats
+	Count(context.Context, api.PinFilter) (uint64, error)
 	Members() ([]api.Member, error)
 	Maintenance() api.Span
 	Rebalance() api.RebalanceOrder
@@ -72,9 +73,12 @@ func (s *Service) Run(ctx context.Context) error {
 	for len(s.deps.View()) == 0 && backoff.Sleep(ctx, firstViewPoll) {
 	}
 	s.inheritHistory(ctx)
-	worker.Every(ctx, sampleInterval, func(context.Context) error {
-		s.history.record(s.deps.Wall(), userPins(s.deps.Pinset.Stats()), s.deps.View())
-		return nil
+	worker.Every(ctx, sampleInterval, func(ctx context.Context) error {
+		pins, err := s.userPins(ctx)
+		if err == nil {
+			s.history.record(s.deps.Wall(), pins, s.deps.View())
+		}
+		return err
 	})
 	loops.Wait()
 	return nil
@@ -99,7 +103,7 @@ func (s *Service) Overview(ctx context.Context, span api.HistoryRange) (api.Over
 	}
 	wait, cancel := context.WithTimeout(ctx, overviewWait)
 	defer cancel()
-	now, err := s.snapshot(s.repairProgress(wait))
+	now, err := s.snapshot(ctx, s.repairProgress(wait))
 	if err != nil {
 		return api.Overview{}, err
 	}
@@ -137,7 +141,7 @@ func (s *Service) CheckHealth(ctx context.Context) (api.Verdict, error) {
 	if err != nil {
 		return api.Verdict{}, err
 	}
-	now, err := s.snapshot(repair)
+	now, err := s.snapshot(ctx, repair)
 	if err != nil {
 		return api.Verdict{}, err
 	}
@@ -158,5 +162,7 @@ func (s *Service) repairProgress(ctx context.Context) *api.Repair {
 	return repair
 }
 
-// userPins returns the number of pins that are not shards.
-func userPins(stats state.Stats) uint64 { return stats.Pins - stats.Types[api.TypeShard] }
+// userPins returns the length of the list of all namespaces' pins, which omits shards and the trash. It reads counters.
+func (s *Service) userPins(ctx context.Context) (uint64, error) {
+	return s.deps.Pinset.Count(ctx, api.PinFilter{Namespace: api.AllNamespaces})
+}

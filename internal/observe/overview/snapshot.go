@@ -2,6 +2,7 @@ package overview
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -24,7 +25,7 @@ type snapshot struct {
 	applyingPolicy  bool
 }
 
-func (s *Service) snapshot(repair *api.Repair) (*snapshot, error) {
+func (s *Service) snapshot(ctx context.Context, repair *api.Repair) (*snapshot, error) {
 	pinset := s.deps.Pinset
 	records, err := pinset.Members()
 	if err != nil {
@@ -34,13 +35,17 @@ func (s *Service) snapshot(repair *api.Repair) (*snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	pins, err := s.userPins(ctx)
+	if err != nil {
+		return nil, err
+	}
 	stats := pinset.Stats()
 	leader, hasLeader := s.deps.Raft.Leader()
 	if repair != nil && (!hasLeader || repair.Leader != leader) {
 		repair = nil // a former leader has stopped its work
 	}
 	now := &snapshot{
-		Overview: api.Overview{Time: s.deps.Wall().UTC(), Alerts: s.deps.Cluster.Alerts(), Pins: userPins(stats),
+		Overview: api.Overview{Time: s.deps.Wall().UTC(), Alerts: s.deps.Cluster.Alerts(), Pins: pins,
 			Peers: []api.PeerOverview{}, Repair: repair},
 		self: s.deps.Self, leader: leader, hasLeader: hasLeader, views: map[peer.ID]api.PeerView{}, maintenance: pinset.Maintenance(),
 		rebalancing: pinset.Rebalance().Running(), applyingPolicy: pinset.Policy().Running(), ongoing: ongoing,

@@ -45,11 +45,11 @@ func (s *snapshot) verdict(found probes) api.Verdict {
 		return cmp.Or(slices.Index(worstFirst, a.Status)-slices.Index(worstFirst, b.Status), absent(b)-absent(a))
 	})
 	if len(problems) == 0 {
-		return api.Verdict{Status: api.HealthHealthy, Problems: []api.HealthProblem{}, Activities: s.activities(), TenantProblems: s.tenantProblems(found),
+		return api.Verdict{Status: api.HealthHealthy, Problems: []api.HealthProblem{}, Activities: s.activities(found), TenantProblems: s.tenantProblems(found),
 			Notices: s.notices(),
 			Summary: fmt.Sprintf("The cluster is healthy: %s up, with %s.", count(uint64(len(s.Peers)), "peer is", "peers are"), count(s.Pins, "pin", "pins"))}
 	}
-	return api.Verdict{Status: problems[0].Status, Summary: summarize(problems), Problems: problems, Activities: s.activities(),
+	return api.Verdict{Status: problems[0].Status, Summary: summarize(problems), Problems: problems, Activities: s.activities(found),
 		TenantProblems: s.tenantProblems(found), Notices: s.notices()}
 }
 
