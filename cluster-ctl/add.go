@@ -126,6 +126,7 @@ func (p *program) addParams(c *cli.Context) (api.AddParams, error) {
 		err = usagef("--shard and --erasure pin the content on several peers; remove them, or --local and --no-pin")
 	}
 	params.StreamChannels = !c.Bool("no-stream")
+	setFilename(&params, c.Args().Slice())
 	return params, err
 }
 

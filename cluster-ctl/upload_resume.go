@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 )
 
 // resumeState is what add --resume saves about an upload, in the user's cache directory.
@@ -92,6 +93,7 @@ func uploadIdentity(file *unchangingFile, params api.AddParams) string {
 	if params.ExpireIn > 0 {
 		params.ExpireAt = time.Time{} // derived from the current time, so it would differ on every run
 	}
+	params.Metadata = filename.Without(params.Metadata) // an upload that an earlier release began has no file name
 	options := params.PinOptions.Query().Encode()
 	dag, _ := json.Marshal([]any{params.Format, params.Layout, params.Chunker, params.HashFun, params.CidVersion, params.RawLeaves,
 		params.Wrap, params.Local, params.NoPin, params.ExpireIn}) // plain values always encode

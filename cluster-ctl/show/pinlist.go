@@ -13,6 +13,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 )
 
 const noPins = "no pins found"
@@ -79,7 +80,7 @@ func pinFields() []Field[api.Pin] {
 		{"require", func(p api.Pin) string { return strings.Join(p.Require, ",") }},
 		{"avoid", func(p api.Pin) string { return strings.Join(p.Avoid, ",") }},
 		{"spread_by", func(p api.Pin) string { return strings.Join(p.SpreadBy, ",") }},
-		{"metadata", func(p api.Pin) string { return jsonObject(p.Metadata) }},
+		{"metadata", func(p api.Pin) string { return jsonObject(filename.Without(p.Metadata)) }},
 	}
 }
 

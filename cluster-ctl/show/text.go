@@ -14,6 +14,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -167,7 +168,7 @@ func writePin(w io.Writer, pin api.Pin, suffix string) {
 		holders = "[" + strings.Join(ids, " ") + "]"
 	}
 	metadata := "no"
-	if len(pin.Metadata) > 0 {
+	if len(filename.Without(pin.Metadata)) > 0 {
 		metadata = "yes"
 	}
 	fmt.Fprintf(w, "%s | %s | %s | Repl. Factor: %s | Allocations: %s | %s | Metadata: %s | Exp: %s | Added: %s",

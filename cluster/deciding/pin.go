@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/tracing/span"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -163,6 +164,7 @@ func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.T
 	if req.Force && reduction.Permitted(req.By, req.Force, current.Protect) {
 		current.Protect = false
 	}
+	file := takeFilename(&req, &current)
 	req.Options = withCodedFactors(req.Options)
 	options, have = req.Options, current.Allocations
 	var from api.Inherited
@@ -182,6 +184,7 @@ func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.T
 	}
 	if req.Revision == 0 {
 		options.Metadata = withoutReplacedBy(options.Metadata)
+		filename.Set(&options, file)
 	}
 	open = inherited(&req.Options, &options, from)
 	switch err = c.applyDefaults(&options, current, now); {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 )
 
@@ -142,7 +143,7 @@ func (c *Decider) supersededWarning(req *api.PinRequest, result *api.PinResult) 
 	}
 	before, _ := api.MergeClaims(earlier)
 	var changes []string
-	if before.Name != "" && now.Name == "" || len(withoutKeys(before.Metadata, slices.Collect(maps.Keys(now.Metadata))...)) > 0 {
+	if before.Name != "" && now.Name == "" || len(withoutKeys(filename.Without(before.Metadata), slices.Collect(maps.Keys(now.Metadata))...)) > 0 {
 		changes = append(changes, "shows only the name and metadata of this request")
 	}
 	if claim.Inherited.Replication && (before.ReplicationFactorMin != now.ReplicationFactorMin || before.ReplicationFactorMax != now.ReplicationFactorMax) {

@@ -18,6 +18,7 @@ var common = []string{"internal/operation", "internal/shard/defaultcode", "inter
 	"internal/storage/writescope", "internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/replica/statusquery",
 	"internal/pinset/layout", "internal/observe/alerts", "internal/version/oldtext", "internal/storage/packloss",
 	"internal/storage/gcwatch",
+	"internal/pinset/filename",
 }
 
 // with returns base and more as a new list.
@@ -175,6 +176,7 @@ var layers = []layer{
 	{pkg: "internal/content/kuborpc", why: whySupport},
 	{pkg: "internal/p2p", may: []string{"internal/storage/datadir"}, why: whySupport},
 	{pkg: "internal/pinset/cidform", why: whySupport},
+	{pkg: "internal/pinset/filename", why: whySupport},
 	{pkg: "internal/pinset/managed", why: "clients read these formats too"},
 	{pkg: "internal/pinset/reduction", why: whySupport},
 	{pkg: "internal/pinset/trash", why: whySupport},
