@@ -21,11 +21,16 @@ type SortQuery struct {
 	Status TrackerStatus // if set, only pins that have one of these statuses on some peer
 	After  string        // SortedPin.Cursor of the last pin of the previous page
 	Limit  int           // at most 10,000; 0 means 100
+	// Search, if set, selects the pins whose name contains it, ignoring case. A pin without a name is
+	// found by that of its uploaded file. See SortedPin.Incomplete.
+	Search string
 }
 
 // SortedPin is a pin in a sorted listing.
 type SortedPin struct {
-	Pin    Pin     `json:"pin"`
+	Pin    Pin     `json:"pin,omitzero"`
 	Bytes  *uint64 `json:"bytes,omitempty"` // the size, in an order by size; absent if it is unknown
 	Cursor string  `json:"cursor"`          // continues the listing after this pin, on any peer
+	// Incomplete marks a last item that has only a cursor: a search has read as many pins as one request may.
+	Incomplete bool `json:"incomplete,omitempty"`
 }

@@ -49,7 +49,7 @@ func (s *server) endpoints(endpoints []operation.Endpoint) []entry {
 // empty lists instead of null.
 func encodeItem(e *encoder, item any) {
 	sorted, ok := item.(api.SortedPin)
-	if !ok {
+	if !ok || sorted.Incomplete {
 		e.value(item)
 		return
 	}

@@ -20,6 +20,9 @@ var SortedPins = operation.List[api.SortQuery, api.SortedPin]{
 			"`newest`, `oldest`, `largest` or `smallest` first (required); pins of unknown size come last"),
 		param.Query("status", statuses, func(r *api.SortQuery) *api.TrackerStatus { return &r.Status },
 			"only pins that have one of these statuses on some peer"),
+		param.Query("search", param.Text, func(r *api.SortQuery) *string { return &r.Search },
+			"only pins whose name, or else file name, contains this text, ignoring case; in an order by time, a page that has "+
+				"skipped 50,000 pins ends with an item that has only `incomplete` and the `cursor` to continue from"),
 		param.Query("after", param.Text, func(r *api.SortQuery) *string { return &r.After },
 			"the `cursor` of the last pin of the previous page"),
 		param.Query("limit", param.Count, func(r *api.SortQuery) *int { return &r.Limit },
@@ -30,6 +33,8 @@ var SortedPins = operation.List[api.SortQuery, api.SortedPin]{
 		switch {
 		case r.Order != api.OrderNewest && r.Order != api.OrderOldest && !r.Order.BySize():
 			return api.Errorf(api.CodeInvalid, "unknown order %.40q; use newest, oldest, largest or smallest", r.Order)
+		case len(r.Search) > api.MaxNameBytes:
+			return api.Errorf(api.CodeInvalid, "the search text has %d bytes, but a name has at most %d; shorten it", len(r.Search), api.MaxNameBytes)
 		case r.Limit < 0 || r.Limit > maxSortedPins:
 			return api.Errorf(api.CodeInvalid, "the limit is %d; use 1 to %d, and the parameter after for further pages", r.Limit, maxSortedPins)
 		}

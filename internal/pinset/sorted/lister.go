@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
@@ -18,6 +20,7 @@ type Pinset interface {
 	Select(context.Context, api.PinFilter) iter.Seq2[api.Pin, error]
 	ByTime(ctx context.Context, filter api.PinFilter, oldestFirst bool) iter.Seq2[api.Pin, error]
 	Charges(context.Context, api.PinFilter) iter.Seq2[api.SizedPin, error]
+	ClaimsOn(cid.Cid) ([]api.Claim, error)
 }
 
 // Cluster reads pins and asks their holders. Its listings are in CID order.
@@ -31,6 +34,8 @@ type Cluster interface {
 type Lister struct {
 	Pinset  Pinset
 	Cluster Cluster
+
+	searchLimit int // 0 means defaultSearchLimit
 }
 
 const (
@@ -39,7 +44,8 @@ const (
 	pageMemory = 8 << 20
 )
 
-// List yields the page that a valid query selects. A page with fewer pins than the limit is the last.
+// List yields the page that a valid query selects. A page with fewer pins than the limit is the last,
+// unless it ends with an incomplete item.
 func (l Lister) List(ctx context.Context, q api.SortQuery) iter.Seq2[api.SortedPin, error] {
 	return func(yield func(api.SortedPin, error) bool) {
 		if err := l.list(ctx, q, func(pin api.SortedPin) bool { return yield(pin, nil) }); err != nil {
@@ -70,7 +76,11 @@ func (l Lister) list(ctx context.Context, q api.SortQuery, emit func(api.SortedP
 			return err
 		}
 		for _, after = range page {
-			out := api.SortedPin{Cursor: after.cursor(q.Order)}
+			out := api.SortedPin{Cursor: after.cursor(q.Order), Incomplete: after.skipped}
+			if out.Incomplete {
+				emit(out)
+				return nil
+			}
 			if out.Pin, err = l.Cluster.AllocationIn(ctx, by.In(), after.cid); errors.Is(err, api.ErrNotFound) {
 				continue
 			} else if err != nil {
@@ -89,20 +99,24 @@ func (l Lister) list(ctx context.Context, q api.SortQuery, emit func(api.SortedP
 	}
 }
 
-// page returns the first q.Limit positions after a cursor. It keeps at most twice as many.
+// page returns the first q.Limit positions after a cursor. It keeps at most twice as many. If a search
+// reaches its limit, the last position is the skipped one at which it stopped.
 func (l Lister) page(ctx context.Context, q api.SortQuery, after position) (kept []position, _ error) {
 	all, inOrder := l.candidates(ctx, q, after)
-	if q.Status != 0 {
-		all = among(all, l.Cluster.StatusAll(ctx, api.StatusQuery{Pins: q.Filter, Filter: q.Status}))
-	}
 	order := func(a, b position) int { return compare(q.Order, a, b) }
-	request, trimmed := share.Of(ctx), false
-	for p, err := range all {
+	request, trimmed, skips := share.Of(ctx), false, cmp.Or(l.searchLimit, defaultSearchLimit)
+	for p, err := range l.narrowed(ctx, q, all) {
 		if err != nil {
 			return nil, err
 		}
 		request.Yield()
 		if !p.follows(q.Order, after) || trimmed && order(p, kept[q.Limit-1]) > 0 {
+			continue
+		}
+		if p.skipped {
+			if skips--; inOrder && skips == 0 {
+				return append(kept, p), nil
+			}
 			continue
 		}
 		switch kept = append(kept, p); {
@@ -126,7 +140,7 @@ func (l Lister) candidates(ctx context.Context, q api.SortQuery, after position)
 	case q.Order.BySize():
 		return positions(l.Pinset.Charges(ctx, f), sizePosition), false
 	case q.Status != 0:
-		return positions(l.Pinset.Select(ctx, f), timePosition), false
+		return l.searched(q, l.Pinset.Select(ctx, f)), false
 	}
 	// Start at the cursor's time, which other pins may share.
 	switch at := time.UnixMicro(after.key); {
@@ -136,29 +150,29 @@ func (l Lister) candidates(ctx context.Context, q api.SortQuery, after position)
 	case q.Order == api.OrderNewest && (f.CreatedBefore.IsZero() || at.Before(f.CreatedBefore)):
 		f.CreatedBefore = at.Add(time.Microsecond)
 	}
-	return positions(l.Pinset.ByTime(ctx, f, q.Order == api.OrderOldest), timePosition), true
+	return l.searched(q, l.Pinset.ByTime(ctx, f, q.Order == api.OrderOldest)), true
 }
 
-func positions[T api.Pin | api.SizedPin](pins iter.Seq2[T, error], of func(T) position) iter.Seq2[position, error] {
+func positions[T api.GlobalPinInfo | api.SizedPin](pins iter.Seq2[T, error], of func(T) position) iter.Seq2[position, error] {
 	return func(yield func(position, error) bool) {
 		pins(func(pin T, err error) bool { return yield(of(pin), err) })
 	}
 }
 
-// among yields the positions that have one of the statuses. Both are in CID order.
-func among(all iter.Seq2[position, error], statuses iter.Seq2[api.GlobalPinInfo, error]) iter.Seq2[position, error] {
+// among yields the positions of the CIDs that wanted has and does not skip. Both are in CID order.
+func among(all, wanted iter.Seq2[position, error]) iter.Seq2[position, error] {
 	return func(yield func(position, error) bool) {
-		next, stop := iter.Pull2(statuses)
+		next, stop := iter.Pull2(wanted)
 		defer stop()
-		var info api.GlobalPinInfo
+		var other position
 		for p, err := range all {
-			for err == nil && info.Cid.KeyString() < p.cid.KeyString() {
+			for err == nil && other.cid.KeyString() < p.cid.KeyString() {
 				var more bool
-				if info, err, more = next(); !more {
+				if other, err, more = next(); !more {
 					return
 				}
 			}
-			if (err != nil || info.Cid == p.cid) && !yield(p, err) {
+			if (err != nil || other.cid == p.cid && !other.skipped) && !yield(p, err) {
 				return
 			}
 		}

@@ -109,7 +109,7 @@ func pinCommand(i int, namespace string, at time.Time) []byte {
 }
 
 func (h *holders) list(t testing.TB, namespace string, q api.SortQuery) iter.Seq2[api.SortedPin, error] {
-	return Lister{h, h}.List(api.WithCaller(t.Context(), api.Caller{Namespace: namespace}), q)
+	return Lister{Pinset: h, Cluster: h}.List(api.WithCaller(t.Context(), api.Caller{Namespace: namespace}), q)
 }
 
 func (h *holders) allPages(t *testing.T, namespace string, q api.SortQuery) (cids []api.Cid) {
@@ -174,7 +174,7 @@ func TestPagesMakeUpTheSortedListing(t *testing.T) {
 func TestFailureYieldsNoPartialPage(t *testing.T) {
 	h := fill(t, vfs.NewMem(), 10, time.Second, "acme")
 	h.failure = api.Errorf(api.CodeUnavailable, "down")
-	ofNewest := position{1, h.expected(t, "acme", api.SortQuery{})[0]}.cursor(api.OrderNewest)
+	ofNewest := position{key: 1, cid: h.expected(t, "acme", api.SortQuery{})[0]}.cursor(api.OrderNewest)
 	for want, q := range map[api.Code]api.SortQuery{
 		api.CodeUnavailable: {Order: api.OrderNewest, Status: api.StatusPinned}, api.CodeInvalid: {Order: api.OrderLargest, After: ofNewest},
 	} {
@@ -218,6 +218,15 @@ func BenchmarkPage(b *testing.B) {
 				for _, err := range h.Pins(api.PinFilter{Namespace: namespace}) {
 					if err != nil {
 						b.Fatal(err)
+					}
+				}
+			}
+		})
+		b.Run(namespace+"/search-without-match", func(b *testing.B) {
+			for b.Loop() {
+				for pin, err := range h.list(b, namespace, api.SortQuery{Order: api.OrderNewest, Search: "missing"}) {
+					if err != nil || !pin.Incomplete {
+						b.Fatal(pin, err)
 					}
 				}
 			}

@@ -14,22 +14,24 @@ import (
 type position struct {
 	key int64 // Unix microseconds, bytes, or unknownSize
 	cid api.Cid
+
+	skipped bool // the pin does not match the search
 }
 
 const unknownSize = -1
 
 func timePosition(pin api.Pin) position {
 	if pin.Timestamp.IsZero() { // the time index has such a pin at 0
-		return position{0, pin.Cid}
+		return position{cid: pin.Cid}
 	}
-	return position{pin.Timestamp.UnixMicro(), pin.Cid}
+	return position{key: pin.Timestamp.UnixMicro(), cid: pin.Cid}
 }
 
 func sizePosition(pin api.SizedPin) position {
 	if pin.Bytes == nil {
-		return position{unknownSize, pin.Cid}
+		return position{key: unknownSize, cid: pin.Cid}
 	}
-	return position{int64(min(*pin.Bytes, math.MaxInt64)), pin.Cid}
+	return position{key: int64(min(*pin.Bytes, math.MaxInt64)), cid: pin.Cid}
 }
 
 func compare(order api.PinOrder, a, b position) int {
@@ -63,5 +65,5 @@ func parseCursor(order api.PinOrder, text string) (position, error) {
 	if !sameOrder || badKey != nil || badCid != nil {
 		return position{}, api.Errorf(api.CodeInvalid, "%.100q is not a cursor of the order %s; use that of the last pin of the previous page", text, order)
 	}
-	return position{key, c}, nil
+	return position{key: key, cid: c}, nil
 }
