@@ -7,10 +7,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 )
 
-// gatewayFacts returns what the dashboard shows of the gateway, or nil if this peer has none.
+// gatewayFacts returns what the dashboard shows of the gateway, or nil if this peer knows of none.
 func (d *Daemon) gatewayFacts() *dashboard.Gateway {
 	c := d.opts.Config
-	if len(c.IPFSGatewayListen) == 0 {
+	if len(c.IPFSGatewayListen) == 0 && len(c.GatewayURLs) == 0 {
 		return nil
 	}
 	return &dashboard.Gateway{URLs: c.GatewayURLs, Routing: c.GatewayRouting, Trustless: c.GatewayTrustless}
@@ -24,6 +24,6 @@ func (d *Daemon) dashboard() *httpserver.Pages {
 	return &httpserver.Pages{Path: dashboard.Path, LoggedOut: relayHandler{d}.logOutOthers,
 		New: func(rest http.Handler, sessions *httpserver.Sessions) http.Handler {
 			return dashboard.New(dashboard.Config{API: rest, Sessions: sessions, PeerName: d.opts.Config.PeerName,
-				Version: d.opts.Version.Version, Gateway: d.gatewayFacts(), Wall: d.now, Logger: d.loggerFor("dashboard")})
+				Version: d.opts.Version.Version, Gateway: d.gatewayFacts, Wall: d.now, Logger: d.loggerFor("dashboard")})
 		}}
 }

@@ -50,7 +50,7 @@ func TestDashboard(t *testing.T) {
 	}{
 		{"log in", d.logIn}, {"list pins", d.listPins}, {"upload", d.uploadFiles}, {"without script", d.workWithoutScript},
 		{"pin and unpin", d.pinAndUnpin}, {"webhooks", d.manageWebhooks}, {"tenant", d.manageTenant}, {"peers", d.managePeers},
-		{"other origin", d.visitOtherOrigin}, {"overview", d.watchOverview}, {"failures", d.watchFailures},
+		{"other origin", d.visitOtherOrigin}, {"overview", d.watchOverview}, {"customers", d.serveCustomers}, {"failures", d.watchFailures},
 	} {
 		began := time.Now()
 		step.run()
@@ -65,6 +65,7 @@ func startDashboardCluster(t *testing.T) *testCluster {
 		settings := map[string]string{"CLUSTER_HTTP_USERS": "ann:correct-horse", "CLUSTER_PEERNAME": name,
 			"CLUSTER_TAGS": fmt.Sprint("zone=eu-", k+1), "CLUSTER_WEBHOOKS_ALLOW": "127.0.0.0/8"}
 		p := newPeer(t, c.base, fmt.Sprint("peer", k), settings)
+		p.env["CLUSTER_IPFS_GATEWAY_URLS"] = fmt.Sprint("http://127.0.0.1:", append(c.peers, p)[0].ports.gateway)
 		var err error
 		if p.rest, err = client.New(client.Config{Addrs: []string{loopback(p.ports.rest)}, User: "ann", Password: "correct-horse"}); err != nil {
 			t.Fatal(err)
@@ -148,14 +149,14 @@ func (d dashboardTest) listPins() {
 	d.follow("#next-page", 200)
 	d.inspect("pins")
 	got := strings.Split(first+"\n"+d.text("#results td.lead"), "\n")
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+	if slices.Reverse(got); !slices.Equal(got, want) {
 		d.t.Errorf("the two pages list %q", got)
 	}
 	d.follow("#previous-page", 200)
 	d.waitText("#results td.lead", first)
 
 	runInTab(d.browserTab, "type", chromedp.KeyEvent("/"))
-	d.fill("input:focus", "backups/db-1")
+	d.fill("input:focus", "DB-1")
 	d.load("Enter", 200, chromedp.KeyEvent(kb.Enter))
 	d.waitText("#total", "10 pins")
 	d.open("/ui/pins?by=meta&q=shard%3D1", 200)
@@ -314,7 +315,7 @@ func (d dashboardTest) manageTenant() {
 	d.open("/ui/", 401)
 	d.logInWithToken(secret, 200)
 	d.waitText("#menu nav a", "Overview\nPins\nFollows\nNames\nTrash\nUsage\nAudit log")
-	d.waitText("#stat-pins", "1 of 4")
+	d.waitText("#stat-pins, #stat-requests", "1\n1 of 4")
 	d.inspect("tenant-overview")
 	d.open("/ui/usage", 200)
 	d.inspect("tenant-usage")

@@ -45,9 +45,9 @@ func BenchmarkDashboard(b *testing.B) {
 		{"pins", "pins", `id="results"`},
 		{"search-all", "pins?q=backups/", `id="results"`},
 		// At a million pins this is the slowest prefix: its 50,000 matches are read from the index and sorted.
-		{"search-twentieth", "pins?q=backups/07/", `id="results"`},
-		{"search-one", fmt.Sprintf("pins?q=backups/%02d/%d", (n-1)%20, n-1), last},
-		{"search-none", "pins?q=missing", `id="no-results"`},
+		{"search-twentieth", "pins?by=prefix&q=backups/07/", `id="results"`},
+		{"search-one", fmt.Sprintf("pins?by=prefix&q=backups/%02d/%d", (n-1)%20, n-1), last},
+		{"search-none", "pins?q=missing", `id="search"`},
 		{"search-metadata", "pins?by=meta&q=shard%3D7", `id="results"`},
 		{"search-cid", "pins?q=" + last, `id="results"`},
 		{"sort-time", "pins?order=oldest", `id="results"`},

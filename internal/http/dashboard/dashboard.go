@@ -36,7 +36,7 @@ type Config struct {
 	Sessions Sessions
 	PeerName string // name and version of this peer, shown after login
 	Version  string
-	Gateway  *Gateway // nil if the peer has none
+	Gateway  func() *Gateway // called for each page; it or its result is nil if there is no gateway
 	Logger   *slog.Logger
 	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
 	Wall func() time.Time
@@ -55,6 +55,9 @@ type dashboard struct {
 func New(config Config) http.Handler {
 	if config.Wall == nil {
 		config.Wall = time.Now
+	}
+	if config.Gateway == nil {
+		config.Gateway = func() *Gateway { return nil }
 	}
 	d := &dashboard{Config: config, transport: transport{config.API, config.Logger}, assets: sync.OnceValue(loadAssets),
 		mux: http.NewServeMux(), origins: http.NewCrossOriginProtection()}

@@ -177,17 +177,19 @@ func TestSearchReadsOnePage(t *testing.T) {
 	f := newFixture(t)
 	f.caller = tokenWith(api.ScopeRead)
 	for query, want := range map[string]string{
-		"q=back":                           "GET /allocations?limit=51&name-prefix=back&namespace=acme",
-		"q=back&by=name":                   "GET /allocations?limit=51&name=back&namespace=acme",
-		"q=a%3Db%3Dc&by=meta":              "GET /allocations?limit=51&meta-a=b%3Dc&namespace=acme",
-		"q=+/ipfs/" + testCid(0).String():  "GET /allocations/" + testCid(0).String() + "?namespace=acme",
-		"q=b&after=" + testCid(7).String(): "GET /allocations?after=" + testCid(7).String() + "&limit=51&name-prefix=b&namespace=acme",
+		"q=back":                          "GET /sorted-pins?limit=51&namespace=acme&order=newest&search=back",
+		"q=back&by=prefix":                "GET /sorted-pins?limit=51&name-prefix=back&namespace=acme&order=newest",
+		"q=back&by=name":                  "GET /sorted-pins?limit=51&name=back&namespace=acme&order=newest",
+		"q=a%3Db%3Dc&by=meta":             "GET /sorted-pins?limit=51&meta-a=b%3Dc&namespace=acme&order=newest",
+		"q=+/ipfs/" + testCid(0).String(): "GET /allocations/" + testCid(0).String() + "?namespace=acme",
+		"q=b&by=prefix&after=" + testCid(7).String(): "GET /allocations?after=" + testCid(7).String() + "&limit=51&name-prefix=b&namespace=acme",
 	} {
 		f.calls = nil
 		if f.get("/ui/pins?" + query); len(f.calls) != 2 || f.calls[0] != want || !strings.HasPrefix(f.calls[1], "GET /pins?cids=") {
 			t.Errorf("%s calls %q", query, f.calls)
 		}
 	}
+	f.routes["GET /sorted-pins"] = refuse(api.CodeInvalid, "not a cursor")
 	for _, query := range []string{"q=x&by=meta", "after=x", "status=x", "peer=x"} {
 		if p := f.get("/ui/pins?" + query); p.Code != http.StatusBadRequest || !p.has(`id="search"`) {
 			t.Errorf("%s: status %d", query, p.Code)

@@ -184,6 +184,9 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 		"GET /allocations":                   respondAll(fullPage(pin)...),
 		"GET /download-links":                respondAll(api.DownloadLink{Content: api.Path("/ipfs/" + testCid(0).String()), Filename: name, Creator: name}),
 		"GET /allocations/{cid}":             respond(pin(0)),
+		"GET /sorted-pins": respondAll(fullPage(func(n int) api.SortedPin {
+			return api.SortedPin{Pin: pin(n), Cursor: fmt.Sprint("c", n)}
+		})...),
 		"GET /pins": respondAll(fullPage(func(n int) api.GlobalPinInfo {
 			return api.GlobalPinInfo{Cid: testCid(n), Name: name, PeerMap: map[string]api.PinInfoShort{testPeer(0).String(): status}}
 		})...),

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 )
 
 // fileRow is an entry of a directory, or a step of the path to it.
@@ -96,7 +97,7 @@ func (v *request) download() error {
 		return err
 	}
 	at, root := v.contentPath(), header.Pin.Cid.String()
-	name, kind := cmp.Or(at[strings.LastIndex(at, "/")+1:], header.Pin.Name, root), "file"
+	name, kind := cmp.Or(at[strings.LastIndex(at, "/")+1:], filename.Title(header.Pin.PinOptions), root), "file"
 	switch format := api.ArchiveFormat(v.query.Get("format")); format {
 	case "":
 	case api.ArchiveTar, api.ArchiveCAR:
@@ -110,7 +111,7 @@ func (v *request) download() error {
 }
 
 // sendFile passes a response of the API to the browser as a file to save.
-func (v *request) sendFile(link, filename string) error {
+func (v *request) sendFile(link, saveAs string) error {
 	header := http.Header{}
 	for _, name := range []string{"Range", "If-Range"} { // lets the browser resume
 		if value := v.r.Header.Get(name); value != "" {
@@ -127,7 +128,7 @@ func (v *request) sendFile(link, filename string) error {
 			v.w.Header().Set(name, value)
 		}
 	}
-	setDownloadHeaders(v.w.Header(), filename)
+	setDownloadHeaders(v.w.Header(), saveAs)
 	v.w.WriteHeader(response.StatusCode)
 	if _, err := io.Copy(v.w, response.Body); err != nil {
 		panic(http.ErrAbortHandler) // the file must not look complete

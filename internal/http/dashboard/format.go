@@ -15,6 +15,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 )
 
 // templateFuncs returns the functions of the templates. None returns markup: html/template escapes all
@@ -38,6 +39,8 @@ func templateFuncs() template.FuncMap {
 		"commands": splitCommands,
 		"split":    strings.Split,
 		"link":     withParams,
+		"title":    filename.Title,
+		"metadata": filename.Without,
 		"pinURL":   pinURL,
 		"meter":    newMeter,
 		"status":   statusBadge,

@@ -1,6 +1,10 @@
 package dashboard
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
 
 // Gateway describes the gateway of the peer that serves the dashboard.
 type Gateway struct {
@@ -15,4 +19,16 @@ func (g Gateway) Below(path string) (urls []string) {
 		urls = append(urls, strings.TrimSuffix(base, "/")+path)
 	}
 	return urls
+}
+
+// Link returns the address of content at the first URL, or "" if there is none. g may be nil.
+func (g *Gateway) Link(c api.Cid) string {
+	if g == nil || len(g.URLs) == 0 {
+		return ""
+	}
+	link := g.Below("/ipfs/" + c.String())[0]
+	if g.Trustless {
+		link += "?format=car"
+	}
+	return link
 }

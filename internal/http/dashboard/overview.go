@@ -158,10 +158,8 @@ func (v *request) namespaceOverview(ctx context.Context) (err error) {
 	if data.Namespace, err = v.client.Namespace(ctx, v.caller.In()); err != nil {
 		return err
 	}
-	if data.Pins = data.Namespace.Usage.Pins; v.caller.In() == api.DefaultNamespace { // which has no usage counters
-		if data.Pins, err = v.client.Count(ctx, api.PinFilter{}); err != nil {
-			return err
-		}
+	if data.Pins, err = v.client.Count(ctx, api.PinFilter{}); err != nil { // the usage counts claims, and a pin can have several
+		return err
 	}
 	var done sync.WaitGroup
 	data.Recent.load(ctx, &done, func(ctx context.Context) ([]api.AuditRecord, error) {

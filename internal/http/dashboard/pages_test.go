@@ -39,7 +39,7 @@ func TestPinsOfAllNamespacesHaveTheirNames(t *testing.T) {
 	shared := api.Pin{Cid: testCid(0), Type: api.TypeData, Namespace: "acme", PinOptions: api.PinOptions{Mode: api.ModeRecursive}}
 	named := shared
 	named.Name = "invoices"
-	f.routes["GET /allocations"], f.routes["GET /allocations/{cid}"] = respondAll(shared), respond(named)
+	f.routes["GET /sorted-pins"], f.routes["GET /allocations/{cid}"] = respondAll(api.SortedPin{Pin: shared}), respond(named)
 	if p := f.get("/ui/pins"); !p.has("invoices") || p.has("Unnamed") || f.calls[len(f.calls)-2] != "GET /allocations/"+shared.Cid.String()+"?namespace=acme" {
 		t.Errorf("the calls are %q\n%s", f.calls, p.Body)
 	}
@@ -47,9 +47,9 @@ func TestPinsOfAllNamespacesHaveTheirNames(t *testing.T) {
 	if p := f.get("/ui/pins"); !p.has("Name unknown") {
 		t.Errorf("a name that cannot be read:\n%s", p.Body)
 	}
-	f.routes["GET /allocations"] = respondAll[api.Pin]()
-	for query, hint := range map[string]bool{"q=inv": true, "q=inv&namespace=acme": false} {
-		if p := f.get("/ui/pins?" + query); p.has("choose its namespace") != hint || !p.has("A CID must be complete") {
+	f.routes["GET /sorted-pins"] = respondAll[api.SortedPin]()
+	for query, hint := range map[string]bool{"q=inv": false, "q=inv&by=name": true, "q=inv&by=name&namespace=acme": false} {
+		if p := f.get("/ui/pins?" + query); p.has("choose its namespace") != hint || !p.has("No pin matches") {
 			t.Errorf("%s:\n%s", query, p.Body)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/cidform"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 )
 
 // pinHeader is what the tabs of a pin's page have in common.
@@ -24,7 +25,7 @@ type pinHeader struct {
 func (h pinHeader) URL(tab string) string { return pinURL(h.Pin.Cid, h.Namespace, tab) }
 
 func (h pinHeader) view(template string) view {
-	return view{Template: template, Title: cmp.Or(clip(h.Pin.Name), shorten(h.Pin.Cid.String())), Section: "pins", Address: h.URL(h.Tab)}
+	return view{Template: template, Title: cmp.Or(clip(filename.Title(h.Pin.PinOptions)), shorten(h.Pin.Cid.String())), Section: "pins", Address: h.URL(h.Tab)}
 }
 
 // cid returns the CID in the URL. It refuses a requestid, because the pages act on all requests for a CID.

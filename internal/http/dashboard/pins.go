@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -26,8 +26,9 @@ type pinRow struct {
 }
 
 func newPinRow(info api.GlobalPinInfo, cursor string) pinRow {
-	return pinRow{Cid: info.Cid, Name: info.Name, Namespace: cmp.Or(info.Namespace, api.DefaultNamespace),
-		Created: info.Created, cursor: cursor, pinSummary: pinSummary{Status: badge{toneNeutral, "unknown"}}}
+	return pinRow{Cid: info.Cid, Name: filename.Title(api.PinOptions{Name: info.Name, Metadata: info.Metadata}),
+		Namespace: cmp.Or(info.Namespace, api.DefaultNamespace),
+		Created:   info.Created, cursor: cursor, pinSummary: pinSummary{Status: badge{toneNeutral, "unknown"}}}
 }
 
 // pinSummary condenses the statuses of a pin's holders.
@@ -64,49 +65,8 @@ func summarize(info api.GlobalPinInfo, now time.Time) pinSummary {
 	return s
 }
 
-// search is the query of the pins page.
-type search struct {
-	filter api.PinFilter
-	cid    api.Cid           // if defined, the only pin to look up
-	status api.TrackerStatus // if set, the peers are asked, which is slower than an index
-	order  api.PinOrder      // empty for CID order
-}
-
-// parseSearch reads the search form. Every kind of search text is answered by an index of the pinset.
-func (v *request) parseSearch() (s search, err error) {
-	s.filter = api.PinFilter{Namespace: v.namespaceOrAll(), Limit: pageSize + 1}
-	switch text := v.query.Get("q"); {
-	case text == "":
-	case v.query.Get("by") == "name":
-		s.filter.Name = text
-	case v.query.Get("by") == "meta":
-		key, value, ok := strings.Cut(text, "=")
-		if !ok || key == "" {
-			return s, api.Errorf(api.CodeInvalid, "a metadata search has the form KEY=VALUE, such as project=website")
-		}
-		s.filter.Meta = map[string]string{key: value}
-	default:
-		if s.cid, err = api.ParseCid(strings.TrimPrefix(strings.TrimSpace(text), "/ipfs/")); err != nil {
-			s.cid, s.filter.NamePrefix = api.Cid{}, text
-		}
-	}
-	if text := v.query.Get("peer"); text != "" {
-		if s.filter.Peer, err = api.DecodePeer(text); err != nil {
-			return s, api.Errorf(api.CodeInvalid, "invalid peer ID: %w", err)
-		}
-	}
-	s.order = api.PinOrder(v.query.Get("order"))
-	if text := v.query.Get("after"); text != "" && s.order == "" {
-		if s.filter.After, err = api.ParseCid(text); err != nil {
-			return s, err
-		}
-	}
-	s.status, err = api.ParseTrackerStatus(v.query.Get("status"))
-	return s, err
-}
-
 type pinsData struct {
-	Rows       []pinRow
+	pinPage
 	Pager      pager
 	Namespaces namespaceChoice
 	Filtered   bool
@@ -128,21 +88,21 @@ func (v *request) pins() error {
 		v.problem = describeError(err)
 		return render(v, how, data)
 	}
-	rows, err := v.findPins(ctx, s)
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		v.problem = api.Errorf(api.CodeUnavailable, "The search took longer than %s. Narrow it by name, metadata or namespace.", pageTimeout)
+	found, err := v.findPins(ctx, s)
+	switch {
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		v.problem = api.Errorf(api.CodeUnavailable, "The search took longer than %s. Narrow it by the beginning of a name, metadata or namespace.", pageTimeout)
 		return render(v, how, data)
-	}
-	if err != nil {
+	case api.CodeOf(err) == api.CodeInvalid:
+		v.problem = describeError(err)
+		return render(v, how, data)
+	case err != nil:
 		return err
 	}
-	next := ""
-	if len(rows) > pageSize {
-		rows, next = rows[:pageSize], rows[pageSize-1].cursor
-	}
-	data.Rows, data.Pager, data.Cid = rows, v.cursorPager(next), s.cid
-	data.BySize, data.ByTime = v.sortHeader(s.order, api.OrderLargest, api.OrderSmallest), v.sortHeader(s.order, api.OrderNewest, api.OrderOldest)
-	data.Filtered = !s.filter.SelectsAll() || s.cid.Defined() || s.status != 0
+	rows := found.Rows
+	data.pinPage, data.Pager, data.Cid = found, v.cursorPager(found.next), s.cid
+	data.BySize, data.ByTime = v.sortHeader(found.Order, api.OrderLargest, api.OrderSmallest), v.sortHeader(found.Order, api.OrderNewest, api.OrderOldest)
+	data.Filtered = !s.filter.SelectsAll() || s.cid.Defined() || s.status != 0 || s.text != ""
 	if s.filter.Namespace == api.AllNamespaces {
 		v.addNames(ctx, rows)
 	}
@@ -151,6 +111,8 @@ func (v *request) pins() error {
 	switch counted := v.query.Has("count"); {
 	case data.Pager == pager{}:
 		data.Total = count(uint64(len(rows)), "pin")
+	case s.text != "":
+		data.Total = count(uint64(len(rows)), "pin") + " on this page"
 	case !data.Filtered || counted:
 		n, err := v.countPins(ctx, s)
 		if err != nil {
@@ -160,7 +122,7 @@ func (v *request) pins() error {
 	default:
 		data.CountURL = v.here("count", "1")
 	}
-	how.Live = s.status == 0 && !s.order.BySize() && !v.query.Has("count")
+	how.Live = s.status == 0 && s.text == "" && found.Order == s.order && !s.order.BySize() && !v.query.Has("count")
 	return render(v, how, data)
 }
 
@@ -171,35 +133,6 @@ func (v *request) countPins(ctx context.Context, s search) (uint64, error) {
 	return v.client.Count(ctx, s.filter)
 }
 
-// findPins returns up to one row more than a page, without statuses.
-func (v *request) findPins(ctx context.Context, s search) (rows []pinRow, err error) {
-	var infos []api.GlobalPinInfo
-	switch {
-	case s.cid.Defined():
-		pin, err := v.client.In(s.filter.Namespace).Allocation(ctx, s.cid)
-		if err == nil {
-			infos = append(infos, pin.GlobalInfo())
-		} else if !errors.Is(err, api.ErrNotFound) {
-			return nil, err
-		}
-	case s.order != "":
-		return v.findSorted(ctx, s)
-	case s.status != 0:
-		query := api.StatusQuery{Pins: s.filter, Filter: s.status, After: s.filter.After, Limit: s.filter.Limit}
-		infos, _, err = collect(v.client.StatusAll(ctx, query), 0, s.filter.Limit)
-	default:
-		var pins []api.Pin
-		pins, _, err = collect(v.client.Allocations(ctx, s.filter), 0, s.filter.Limit)
-		for _, pin := range pins {
-			infos = append(infos, pin.GlobalInfo())
-		}
-	}
-	for _, info := range infos {
-		rows = append(rows, newPinRow(info, info.Cid.String()))
-	}
-	return rows, err
-}
-
 // addNames reads the names that a list of all namespaces lacks, each from the namespace of its row.
 func (v *request) addNames(ctx context.Context, rows []pinRow) {
 	ctx, cancel := context.WithTimeout(ctx, partTimeout)
@@ -207,7 +140,7 @@ func (v *request) addNames(ctx context.Context, rows []pinRow) {
 	for i, row := range rows {
 		if row.Name == "" {
 			pin, err := v.client.In(row.Namespace).Allocation(ctx, row.Cid)
-			rows[i].Name, rows[i].NameUnknown = pin.Name, err != nil
+			rows[i].Name, rows[i].NameUnknown = filename.Title(pin.PinOptions), err != nil
 		}
 	}
 }

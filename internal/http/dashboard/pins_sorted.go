@@ -25,13 +25,18 @@ func (v *request) sortHeader(current, descending, ascending api.PinOrder) sortHe
 }
 
 // findSorted is findPins for a search with an order.
-func (v *request) findSorted(ctx context.Context, s search) (rows []pinRow, _ error) {
-	query := api.SortQuery{Order: s.order, Filter: s.filter, Status: s.status, After: v.query.Get("after"), Limit: s.filter.Limit}
+func (v *request) findSorted(ctx context.Context, s search) (pinPage, error) {
+	page := pinPage{Order: s.order}
+	query := api.SortQuery{Order: s.order, Filter: s.filter, Status: s.status, Search: s.text, After: v.query.Get("after"), Limit: s.filter.Limit}
 	for pin, err := range v.client.SortedPins(ctx, query) {
-		if err != nil {
-			return nil, err
+		switch {
+		case err != nil:
+			return pinPage{}, err
+		case pin.Incomplete:
+			page.Incomplete, page.next = true, pin.Cursor
+		default:
+			page.add(pin.Pin.GlobalInfo(), pin.Cursor)
 		}
-		rows = append(rows, newPinRow(pin.Pin.GlobalInfo(), pin.Cursor))
 	}
-	return rows, nil
+	return page, nil
 }

@@ -68,7 +68,7 @@ func renderWithStatus[T any](v *request, status int, how view, data T) error {
 	f := frame{view: how, Admitted: v.admitted, Caller: v.caller, LoggedIn: v.Sessions.Present(v.r), Menu: v.menu(), Warnings: v.warnings.list(),
 		Assets: v.assets().version, Theme: v.theme(), Here: v.here(), Notice: noticeText(v.query.Get("done")), Problem: v.problem, Query: v.query}
 	if v.admitted {
-		f.PeerName, f.Version, f.Gateway = v.PeerName, v.Version, v.Gateway
+		f.PeerName, f.Version, f.Gateway = v.PeerName, v.Version, v.Gateway()
 	}
 	if v.r.Method == http.MethodPost {
 		f.Live, f.Here = false, localURL(how.Address)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 )
 
 // maxUploadResults bounds the pins that the response to an upload lists.
@@ -95,7 +96,7 @@ func (v *request) addFiles(data *uploadData) error {
 			data.Unlisted++
 			continue
 		}
-		data.Added = append(data.Added, uploadedPin{pinRow{Cid: root.Cid, Name: params.Name, Namespace: namespace,
+		data.Added = append(data.Added, uploadedPin{pinRow{Cid: root.Cid, Name: filename.Title(params.PinOptions), Namespace: namespace,
 			pinSummary: pinSummary{Bytes: cmp.Or(root.Size, root.Bytes)}}, sentence(root.Warning)})
 	}
 	return nil
@@ -183,6 +184,7 @@ func (u *uploadReader) addParams() (params api.AddParams, err error) {
 		params.ExpireIn = time.Until(params.ExpireAt).Round(time.Second)
 	}
 	if params.Wrap = u.fields.Has("wrap"); params.Wrap {
+		filename.Set(&params.PinOptions, filename.OfDirectory(u.root()))
 		return params, nil
 	}
 	params.Name = cmp.Or(params.Name, u.root())
