@@ -55,7 +55,7 @@ func (d dashboardTest) serveCustomers() {
 	add(alice, "contract.txt", "--name", "Lease")
 	add(alice, "contract.txt")
 	alice("pin", "rm", add(alice, "draft.txt"))
-	add(alice, "sharded.bin", "--shard", "--shard-size", "1MiB")
+	add(alice, "sharded.bin", "--shard")
 	add(alice, "coded.bin", "--erasure", "2+1")
 
 	d.open("/ui/", 200)
