@@ -142,8 +142,8 @@ func (c Config) validateRanges() (p problems) {
 	p.addIf(c.ScrubBytes < 1<<20, "scrub.bytes_per_second: %d bytes; must be at least 1MiB", c.ScrubBytes)
 	p.addIf(c.BackupInterval < time.Minute, "backup.interval: %s; must be at least 1m", c.BackupInterval)
 	p.addIf(c.BackupKeep < 1, "backup.keep: %d; must be at least 1", c.BackupKeep)
-	p.addIf(!slices.Contains([]string{"roots", "pinned", "all"}, c.IPFSProvide),
-		"ipfs.provide: %q; must be roots, pinned or all", c.IPFSProvide)
+	p.addIf(!slices.Contains([]string{"roots", "pinned+entities", "pinned", "all"}, c.IPFSProvide),
+		"ipfs.provide: %q; must be roots, pinned+entities, pinned or all", c.IPFSProvide)
 	p.addIf(c.ProvideInterval < time.Hour || c.ProvideInterval > 47*time.Hour,
 		"ipfs.provide_interval: %s; must be 1h to 47h, because announcements expire after 48h", c.ProvideInterval)
 	p.addIf(c.DiskReserve > 0 && c.DiskReserve < 64<<20,

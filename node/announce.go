@@ -117,6 +117,9 @@ func (n *Node) reprovideCycle(store *blockrepo.Store) *announce.Cycle {
 	if n.config.Provide == ProvidePinned {
 		cycle.Sources = append(cycle.Sources, announce.BelowRoots(store, n.scratch))
 	}
+	if n.entities != nil {
+		cycle.Sources = append(cycle.Sources, n.entities.OfPins(store, store.Pins))
+	}
 	return cycle
 }
 
@@ -136,11 +139,15 @@ func depthLimitedRoots(store ds.Datastore) announce.Source {
 
 // announceOverflow runs an announce.Overflow, if the node needs one, until ctx ends.
 func (p *peerManager) announceOverflow(ctx context.Context, o *openNode) {
+	if overflow := p.newOverflow(o); overflow != nil {
+		overflow.Run(ctx)
+	}
+}
+
+func (p *peerManager) newOverflow(o *openNode) *announce.Overflow {
 	isMember := func(id peer.ID) bool {
 		_, member := p.memberSet()[id]
 		return member
 	}
-	if overflow := announce.NewOverflow(o.core, p.config.ProvideInterval, isMember, p.logger); overflow != nil {
-		overflow.Run(ctx)
-	}
+	return announce.NewOverflow(o.core, p.config.ProvideInterval, isMember, p.logger)
 }

@@ -36,7 +36,7 @@ const (
 // a DAG gets the rest from the same node.
 type Provide string
 
-// Provide strategies.
+// Provide strategies. "pinned+entities" is valid too: the files and directories of pins, without their chunks.
 const (
 	ProvideRoots  Provide = "roots"  // roots of pins
 	ProvidePinned Provide = "pinned" // all blocks of pins
@@ -174,7 +174,7 @@ type Config struct {
 	// for missing blocks before bitswap. RPC commands that only read, and the gateway with
 	// GatewayFetch, do not store the blocks that members supply.
 	Elsewhere func() contract.Reading
-	// Relay, if set, supplies further blocks for bitswap to serve. Nothing else in the node sees them.
+	// Relay, if set, supplies further blocks for bitswap to serve. Otherwise only announcing reads them.
 	Relay RelaySource
 	// Sharded, if set, reports whether a CID is the root of a sharded pin.
 	Sharded func(cid.Cid) bool
@@ -224,9 +224,9 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("unknown block store %q; use pebble or flatfs", c.BlockStore))
 	}
 	switch c.Provide {
-	case "", ProvideRoots, ProvidePinned, ProvideAll:
+	case "", ProvideRoots, provideEntities, ProvidePinned, ProvideAll:
 	default:
-		errs = append(errs, fmt.Errorf("unknown Provide %q; use roots, pinned or all", c.Provide))
+		errs = append(errs, fmt.Errorf("unknown Provide %q; use roots, pinned+entities, pinned or all", c.Provide))
 	}
 	for _, dir := range c.Disks {
 		if !filepath.IsAbs(dir) {

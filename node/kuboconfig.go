@@ -101,7 +101,7 @@ func (c Config) overlayPublic(k *kubo.Config) {
 	// Pins are announced when they are recorded. Clients find the inner blocks through the session that
 	// found the root.
 	k.Provide.Enabled = kubo.True
-	k.Provide.Strategy = kubo.NewOptionalString(string(c.Provide))
+	k.Provide.Strategy = kubo.NewOptionalString(c.Provide.forKubo())
 	k.Provide.DHT.Interval = kubo.NewOptionalDuration(c.ProvideInterval)
 	k.Swarm.RelayClient.Enabled = kubo.True
 	// Undo what overlayNonPublic may have written to the config file when the repository was created.

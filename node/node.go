@@ -73,6 +73,8 @@ type Node struct {
 	readAhead readahead.Budget // of the gateway and the RPC commands
 	relay     *relay.Relay     // nil without Config.Relay
 
+	entities *announce.Entities // nil unless they are announced
+
 	// Garbage collection.
 	gc           *gcScheduler
 	gcLock       *gclock.Lock
@@ -154,6 +156,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 	if c.Relay != nil {
 		n.relay = relay.New(c.Relay)
 	}
+	n.entities = n.newEntities()
 	n.gc, n.blockReader, n.userPins = newGCScheduler(n), blockReader{&n.ops}, userPins{n}
 	return n, nil
 }
@@ -204,6 +207,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	loops.Go(func() { n.peers.run(closing, o) })
 	loops.Go(func() { n.peers.announceOverflow(closing, o) })
+	loops.Go(func() { n.announceEntities(closing, o) })
 	loops.Go(func() { n.runDisks(closing, o) })
 	loops.Go(func() { n.runRelay(closing, o) })
 	loops.Go(func() {

@@ -115,6 +115,7 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 		return err
 	}
 	n.peers.noteRoots(pins)
+	n.queueEntities(pins)
 	if o := n.ops.current(); o != nil {
 		if err := o.announce(pins, n.config.Provide); err != nil {
 			n.logger.Warn("cannot announce new pins", "count", len(pins), "err", err)

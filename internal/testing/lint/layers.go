@@ -70,6 +70,7 @@ var layers = []layer{
 	{pkg: "adder", may: []string{"internal/content/dagbuild", "internal/content/dag", "internal/content/reuse", "internal/replica/writeack",
 		"internal/shard/manifest", "internal/shard/stripe", "internal/storage/scratch"}, why: whyComponent},
 	{pkg: "node", why: whyComponent, may: with(storage, "internal/storage/diskformat",
+		"internal/shard/manifest", "internal/shard/stripe",
 		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
 		"internal/nodeseam", "internal/content/peerread", "internal/content/readahead", "internal/content/reuse", "internal/content/site")},
 

@@ -73,6 +73,20 @@ func (o *Overflow) Run(ctx context.Context) {
 	}
 }
 
+// HasRoom reports whether announcements leave the cluster and few are waiting. It is true if o is nil. Do not call it
+// on an Overflow that runs.
+func (o *Overflow) HasRoom(ctx context.Context) bool {
+	if o == nil {
+		return true
+	}
+	to := o.outward(ctx)
+	if to == nil {
+		return false
+	}
+	now, err := to.Stats(ctx)
+	return err == nil && queuedKeys(now) <= pageKeys
+}
+
 func queuedKeys(now stats.Stats) int {
 	return int(now.Queues.PendingKeyProvides) + now.Operations.Ongoing.KeyProvides
 }

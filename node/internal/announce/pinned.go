@@ -6,6 +6,7 @@ import (
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+	ds "github.com/ipfs/go-datastore"
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
@@ -27,6 +28,7 @@ func Roots(store *blockrepo.Store) Source {
 
 // BelowRoots lists the stored blocks below the roots of Kubo's recursive pins, once for each pin.
 func BelowRoots(store *blockrepo.Store, dir *scratch.Dir) Source {
+	read := func(ctx context.Context, c cid.Cid) (blocks.Block, error) { return readStored(ctx, store, c) }
 	return func(ctx context.Context) iter.Seq2[cid.Cid, error] {
 		return func(yield func(cid.Cid, error) bool) {
 			for pin, err := range store.Pins(ctx) {
@@ -34,7 +36,7 @@ func BelowRoots(store *blockrepo.Store, dir *scratch.Dir) Source {
 					yield(cid.Undef, err)
 					return
 				}
-				if pin.Recursive && pin.Cid.Type() != cid.Raw && !yieldBelow(ctx, store, dir, pin.Cid, yield) {
+				if pin.Recursive && pin.Cid.Type() != cid.Raw && !yieldBelow(ctx, read, dir, pin.Cid, yield) {
 					return
 				}
 			}
@@ -42,8 +44,11 @@ func BelowRoots(store *blockrepo.Store, dir *scratch.Dir) Source {
 	}
 }
 
+// A readFunc returns a block whose links are to be followed, or nil for any other block that is present.
+type readFunc func(context.Context, cid.Cid) (blocks.Block, error)
+
 // yieldBelow lists the blocks of one pin up to its first error, and reports whether to continue with the next.
-func yieldBelow(ctx context.Context, store *blockrepo.Store, dir *scratch.Dir, root cid.Cid, yield func(cid.Cid, error) bool) bool {
+func yieldBelow(ctx context.Context, read readFunc, dir *scratch.Dir, root cid.Cid, yield func(cid.Cid, error) bool) bool {
 	w, err := dag.NewWalk(root, -1)
 	if err != nil {
 		return yield(cid.Undef, err)
@@ -51,7 +56,13 @@ func yieldBelow(ctx context.Context, store *blockrepo.Store, dir *scratch.Dir, r
 	w.Scratch = dir
 	defer w.Close()
 	for c, more := w.Next(); more; c, more = w.Next() {
-		switch err := visitStored(ctx, store, w, c); {
+		b, err := read(ctx, c)
+		if err == nil && b != nil {
+			err = w.Visit(b)
+		}
+		switch {
+		case ctx.Err() != nil:
+			return yield(cid.Undef, ctx.Err())
 		case blockrepo.IsMissing(err):
 		case err != nil:
 			return yield(cid.Undef, err)
@@ -62,26 +73,29 @@ func yieldBelow(ctx context.Context, store *blockrepo.Store, dir *scratch.Dir, r
 	return true
 }
 
-// visitStored passes a block to w, unless the index shows that it has no links.
-func visitStored(ctx context.Context, store *blockrepo.Store, w *dag.Walk, c cid.Cid) error {
+// Store is the part of blockrepo.Store that a walk reads.
+type Store interface {
+	Get(context.Context, ds.Key) ([]byte, error)
+	GetSize(context.Context, ds.Key) (int, error)
+	IsLeaf(context.Context, ds.Key) bool
+}
+
+// readStored returns a block, or nil if its codec or the index shows that it has no links.
+func readStored(ctx context.Context, store Store, c cid.Cid) (blocks.Block, error) {
 	if b, inline := dag.Identity(c); inline {
-		return w.Visit(b)
+		return b, nil
 	}
 	key := blockrepo.Key(c)
-	if !w.NeedsContent(c) {
+	if c.Type() == cid.Raw {
 		_, err := store.GetSize(ctx, key)
-		return err
+		return nil, err
 	}
 	if c.Type() == cid.DagProtobuf && store.IsLeaf(ctx, key) {
-		return nil
+		return nil, nil
 	}
 	data, err := store.Get(ctx, key)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	b, err := blocks.NewBlockWithCid(data, c)
-	if err != nil {
-		return err
-	}
-	return w.Visit(b)
+	return blocks.NewBlockWithCid(data, c)
 }
