@@ -19,14 +19,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
-// routingGuide returns the guide's code blocks in a language, with the deployment's URL.
+// routingGuide returns the code blocks of the guide and the reference in a language, with the deployment's URL.
 func routingGuide(t *testing.T, d *fixture.Deployment, language string) (code string) {
-	page, err := os.ReadFile("../../docs/guides/routing.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, block := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllSubmatch(page, -1) {
-		code += string(block[1])
+	for _, dir := range []string{"guides", "reference"} {
+		page, err := os.ReadFile("../../docs/" + dir + "/routing.md")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, block := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllSubmatch(page, -1) {
+			code += string(block[1])
+		}
 	}
 	return strings.ReplaceAll(code, "https://gateway.example", d.URL.GatewayRoot)
 }
