@@ -45,9 +45,11 @@ type AddParams struct {
 	// ExpectedSize, unless 0, says that the upload has one root and about that many bytes. It can then be written
 	// in the erasure code of its namespace, instead of being converted afterwards.
 	ExpectedSize uint64
+
+	cidProfile string // see UseCidProfile
 }
 
-// UnixfsParams holds the UnixFS options that only the Kubo RPC API exposes. The zero value matches
+// UnixfsParams holds the UnixFS options that only the Kubo RPC API and CID profiles set. The zero value matches
 // Kubo's defaults.
 type UnixfsParams struct {
 	Inline         bool // embed blocks of up to InlineLimit bytes in their CIDs

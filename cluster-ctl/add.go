@@ -103,6 +103,7 @@ func dagFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "wrap-with-directory", Aliases: []string{"w"}, Usage: "wrap the files in a directory"},
 		&cli.StringFlag{Name: "format", Value: "unixfs", Usage: "input `FORMAT`: unixfs (files) or car (a CAR archive)"},
+		&cli.StringFlag{Name: "cid-profile", Usage: "produce the CIDs of `PROFILE` " + api.CidProfileV1 + " (CID version 1, chunks of 1 MiB); other flags override its values"},
 		&cli.StringFlag{Name: "layout", Value: "balanced", Usage: "DAG `LAYOUT`: balanced or trickle"},
 		&cli.StringFlag{Name: "chunker", Aliases: []string{"s"}, Value: "size-262144",
 			Usage: "chunking `ALGORITHM`: size-N, rabin-MIN-AVG-MAX or buzhash"},
@@ -149,6 +150,9 @@ func (p *program) dagParamsFor(c *cli.Context, format string) (params api.AddPar
 	}
 	if params.CidVersion > 0 && !c.IsSet("raw-leaves") {
 		params.RawLeaves = true
+	}
+	if err := applyCidProfile(c, &params); err != nil {
+		return params, err
 	}
 	switch {
 	case params.Format != "unixfs" && params.Format != "car":

@@ -53,7 +53,7 @@ func syncFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; show the CID, the bytes to send, the versions to unpin, and why the run would fail"},
 	}, flagsNamed(addFlags(), "quieter", "hidden", "ignore", "ignore-rules-path", "wait", "wait-timeout"),
 		pinFlags("name", "mode", "max-depth", "r", "max-size", "shard", "shard-size", "erasure"),
-		flagsNamed(dagFlags(), "layout", "chunker", "raw-leaves", "cid-version", "hash"))
+		flagsNamed(dagFlags(), "cid-profile", "layout", "chunker", "raw-leaves", "cid-version", "hash"))
 }
 
 func flagsNamed(flags []cli.Flag, names ...string) []cli.Flag {

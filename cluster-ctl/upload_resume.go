@@ -95,7 +95,7 @@ func uploadIdentity(file *unchangingFile, params api.AddParams) string {
 	}
 	params.Metadata = filename.Without(params.Metadata) // an upload that an earlier release began has no file name
 	options := params.PinOptions.Query().Encode()
-	dag, _ := json.Marshal([]any{params.Format, params.Layout, params.Chunker, params.HashFun, params.CidVersion, params.RawLeaves,
+	dag, _ := json.Marshal([]any{params.Format + params.CidProfile(), params.Layout, params.Chunker, params.HashFun, params.CidVersion, params.RawLeaves,
 		params.Wrap, params.Local, params.NoPin, params.ExpireIn}) // plain values always encode
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%d %d %s %s %s",
 		file.info.Size(), file.info.ModTime().UnixNano(), inodeIdentity(file.File), dag, options)))

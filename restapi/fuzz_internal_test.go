@@ -15,7 +15,8 @@ import (
 func FuzzQuery(f *testing.F) {
 	for _, seed := range []string{"", "mode=direct&replication=2&meta-a=b", "expire-in=1h&expire-at=2100-01-01T00:00:00Z",
 		"origins=/ip4/1.2.3.4/tcp/1", "cids=Qm,bafy&limit=1", "hash=sha3-512&cid-version=1&raw-leaves=false", "%zz", "a=1;b=2",
-		"user-allocations=12D3KooWGRUVh7vKjCTiUzvEgYd9Z6DNxqVSqaGeFrMJyC8Mpnn5&replication-min=-1&replication-max=-1", "shard=true&nocopy=1"} {
+		"user-allocations=12D3KooWGRUVh7vKjCTiUzvEgYd9Z6DNxqVSqaGeFrMJyC8Mpnn5&replication-min=-1&replication-max=-1", "shard=true&nocopy=1",
+		"cid-profile=unixfs-v1-2025&cid-version=0", "format=unixfs-v1-2025", "format=car&cid-profile=x"} {
 		f.Add(seed)
 	}
 	known := newParamSet(route.Route{Params: ops.AddParams.Docs(), Sets: ops.AddParams.Sets()}.All())

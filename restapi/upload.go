@@ -121,6 +121,7 @@ func (u uploadAPI) createURL(w http.ResponseWriter, r *http.Request, q *query) {
 	for _, name := range []string{"expiry", "max-size", route.NamespaceParam} {
 		q.values.Del(name)
 	}
+	ops.RequireCidProfile(q.values)
 	grant.Query = q.values.Encode()
 	created, err := u.uploads.CreateURL(r.Context(), grant, expiry)
 	created.URL = forwarded.BaseURL(r) + created.Path

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -120,6 +121,7 @@ func (s *Service) acquire(ctx context.Context, id string) (*entry, error) {
 
 // create stores a new upload of size bytes and returns it locked. query has the options of its add.
 func (s *Service) create(ctx context.Context, size int64, query url.Values, metadata map[string]string) (*entry, error) {
+	ops.RequireCidProfile(query) // this peer may be rolled back before the upload ends
 	r := record{owner: s.ownerOf(ctx), Size: size, Query: query.Encode(), Metadata: metadata}
 	if err := s.checkOptions(ctx, r.Query, uint64(size)); err != nil {
 		return nil, err

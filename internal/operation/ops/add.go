@@ -9,6 +9,7 @@ import (
 
 var (
 	zeroOrOne = param.Integer.Where("0 or 1", func(n int) bool { return n == 0 || n == 1 })
+	addFormat = param.Text.Where("unixfs or car", func(s string) bool { return s == "unixfs" || s == "car" || s == api.CidProfileV1 })
 
 	cidVersion = param.Query("cid-version", zeroOrOne.Always(), func(r *api.AddParams) *int { return &r.CidVersion },
 		"`0` or `1`; default: 0, or 1 if the hash is not `sha2-256`")
@@ -20,8 +21,10 @@ var (
 var dagParams = param.List[api.AddParams]{
 	param.Within(func(r *api.AddParams) *api.PinOptions { return &r.PinOptions }, PinOptions),
 	{Read: readLifetime, Write: writeLifetime},
-	param.Query("format", param.OneOf("unixfs", "car"), func(r *api.AddParams) *string { return &r.Format },
-		"`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`"),
+	param.Query("format", addFormat, func(r *api.AddParams) *string { return &r.Format },
+		"`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`. "+
+			"`unixfs-v1-2025` is `unixfs` with that `cid-profile`, and is refused by peers that would ignore the profile"),
+	cidProfile,
 	param.Query("layout", param.OneOf("balanced", "trickle").Default("balanced"), func(r *api.AddParams) *string { return &r.Layout },
 		"`balanced` or `trickle`; default: `balanced`"),
 	param.Query("chunker", param.Text, func(r *api.AddParams) *string { return &r.Chunker },
@@ -94,7 +97,7 @@ func implyDefaults(p *api.AddParams, from param.Source) error {
 	if !cidVersion.Given(from) && p.HashFun != "sha2-256" {
 		p.CidVersion = 1
 	}
-	if !rawLeaves.Given(from) {
+	if !rawLeaves.Given(from) && p.CidProfile() == "" {
 		p.RawLeaves = p.CidVersion > 0
 	}
 	return nil
