@@ -49,7 +49,7 @@ func TestCidProfileAndEntities(t *testing.T) {
 	expect(file, `curl -qfsS -F file=@numbers "$(curl -fsS -X POST "$CLUSTER_URL/upload-urls`+query+`" | grep -o 'https[^"]*')"`)
 	expect("use unixfs-v1-2025", `! cluster-ctl add --cid-profile v1 numbers 2>&1`)
 
-	for i, form := range []string{"", "--shard --shard-size 2MiB", "--erasure 2+1"} {
+	for i, form := range []string{"", "--shard", "--erasure 2+1"} {
 		d.Alice.Shell(fmt.Sprintf(`mkdir -p site/sub; echo form %d >site/sub/small; cat site/sub/small numbers >site/sub/large
 			head -c 1048576 site/sub/large >chunk`, i))
 		expect(kubo("site"), `cluster-ctl add -Q -r `+form+profile+`site`)
