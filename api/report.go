@@ -69,6 +69,10 @@ type PeerReport struct {
 	// Settings holds the values that should be the same on all peers, by key, without secrets. It is nil if
 	// the leader has them already, from older versions, and in a PeerView.
 	Settings map[string]string `json:",omitempty" codec:",omitempty"`
+	// Rotations is how many rotations of the cluster secret the peer has stored.
+	Rotations int `json:",omitempty" codec:",omitempty"`
+	// SwarmKey is the fingerprint of the key of the embedded node's private swarm, if it has one.
+	SwarmKey string `json:",omitempty" codec:",omitempty"`
 	// Has is the version of the leader's view that the peer has, so that the reply can omit what has not
 	// changed. It is nil from older versions, and in a PeerView.
 	Has *ViewVersion `json:",omitempty"`

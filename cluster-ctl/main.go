@@ -146,6 +146,7 @@ func (p *program) commands() []*cli.Command {
 		orbitDBCommand(p),
 		webhookCommand(p),
 		auditCommand(p),
+		secretCommand(p),
 		group("ipfs", "Manage the peers' IPFS nodes", ipfsGCCommand(p), ipfsPinsCommand(p), ipfsUnpinCommand(p)),
 		benchCommand(p),
 		versionCommand(p),

@@ -32,7 +32,7 @@ func daemonCommand(p program) *cli.Command {
 			"http.trusted_proxies, http.client_ca, the TLS certificate files and log.level. Under systemd, use Type=notify, and WatchdogSec= to restart an " +
 			"unresponsive peer.\n\n" +
 			"With --init, an empty data directory is first initialized as a peer of the deployment whose secret is in " +
-			"$CLUSTER_SECRET or in the file $CLUSTER_SECRET_FILE. An existing peer starts only if it was created with that secret; " +
+			"$CLUSTER_SECRET or in the file $CLUSTER_SECRET_FILE. An existing peer starts only if its cluster has or had that secret; " +
 			"if it left in a scale-down, it joins again through --join.\n\n" +
 			"Example:\n  cluster-service daemon --set log.level=debug",
 		Flags: append([]cli.Flag{dirFlag(), setFlag()}, autoInitFlags()...),

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
@@ -37,6 +40,12 @@ func secretCommand(p program) *cli.Command {
 				return p.createSecrets(c.String("secrets"))
 			},
 		}, {
+			Name:        "set",
+			Usage:       "Replace " + secretFile + " with the value on standard input",
+			Description: "Run it after 'cluster-ctl secret rotate --file', so that new peers join with the new secret.",
+			Flags:       []cli.Flag{dir},
+			Action:      func(c *cli.Context) error { return setSecret(c.String("secrets"), p.in) },
+		}, {
 			Name:      "show",
 			Usage:     "Print one secret",
 			ArgsUsage: secretFile + "|" + usersFile,
@@ -55,6 +64,18 @@ func secretCommand(p program) *cli.Command {
 			},
 		}},
 	}
+}
+
+func setSecret(dir string, in io.Reader) error {
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(in), ops.MaxSecretBytes))
+	if err != nil {
+		return fmt.Errorf("read the secret from standard input: %w", err)
+	}
+	secret, err := join.ParseSecret(string(text))
+	if err != nil {
+		return err
+	}
+	return atomicfile.ReplacePrivate(filepath.Join(dir, secretFile), []byte(secret.String()+"\n"))
 }
 
 func (p program) createSecrets(dir string) error {

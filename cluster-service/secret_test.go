@@ -63,3 +63,13 @@ func TestInitNeedsASecret(t *testing.T) {
 		}
 	}
 }
+
+func TestSetSecret(t *testing.T) {
+	dir, secret := t.TempDir(), join.NewSecret().String()
+	for i, text := range []string{"\ufeff" + secret + "\r\n", "", "hello"} {
+		err := setSecret(dir, strings.NewReader(text))
+		if stored, _ := os.ReadFile(filepath.Join(dir, secretFile)); (err == nil) != (i == 0) || string(stored) != secret+"\n" {
+			t.Errorf("%q: %v, and the file has %q", text, err, stored)
+		}
+	}
+}

@@ -43,7 +43,9 @@ func (d *Daemon) CreateToken(ctx context.Context, ttl time.Duration) (join.Issue
 		if d.cluster.Barrier(ctx) == nil && d.cluster.Announce(ctx) == nil {
 			_ = d.cluster.Barrier(ctx) // without a leader, the issuer reports the error
 		}
-		return d.issuer.CreateToken(ctx, ttl)
+		issuer := d.issuer
+		issuer.Info.Secret = d.secrets.Current()
+		return issuer.CreateToken(ctx, ttl)
 	default:
 		return join.IssuedToken{}, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting")
 	}

@@ -22,6 +22,14 @@ type clusterHandler struct {
 	cluster.Leader
 	memberHandler
 	whereabouts func(peer.ID) api.Member
+	checkJoin   func(context.Context, api.JoinRequest) error
+}
+
+func (h clusterHandler) Join(ctx context.Context, request api.JoinRequest) (api.JoinReply, error) {
+	if err := h.checkJoin(ctx, request); err != nil {
+		return api.JoinReply{}, err
+	}
+	return h.Leader.Join(ctx, request)
 }
 
 type memberHandler interface {
@@ -38,9 +46,13 @@ type joinHandler struct {
 	rpc.Joiner
 	leaderless   func(peer.ID) // records that the caller has no leader, which is why peers call Standing
 	restrictions func() api.Restrictions
+	checkJoin    func(context.Context, api.JoinRequest) error
 }
 
 func (j joinHandler) Join(ctx context.Context, request api.JoinRequest) (api.JoinReply, error) {
+	if err := j.checkJoin(ctx, request); err != nil {
+		return api.JoinReply{}, err
+	}
 	reply, err := j.Joiner.Join(ctx, request)
 	if err == nil && request.Inherits {
 		reply.Restrictions = new(j.restrictions())

@@ -86,6 +86,7 @@ type Daemon struct {
 	stage      atomic.Pointer[string] // current startup stage
 	failed     atomic.Bool            // it is stopping because of an error, and will not restart by itself
 	membership *join.Membership
+	keys       *swarm.Keyring
 	settings   *reload.Settings
 	metrics    *telemetry.Metrics
 	workers    *worker.Registry
@@ -137,6 +138,8 @@ type Daemon struct {
 	denied        *denylist.Lists // the denylist files and the cluster's rules
 	deniedErr     error           // why the denylists of a peer with an external node could not be loaded
 	issuer        join.Issuer
+	secrets       *join.Secrets
+	swarmKey      string // fingerprint of the key of a private IPFS swarm
 
 	rest, proxy, pinsvc, gateway *httpserver.Server
 
@@ -174,6 +177,7 @@ func New(opts Options) (*Daemon, error) {
 		workers:    worker.NewRegistry(logger, opts.Seams.wall()),
 		memory:     newRequestMemory(),
 		scratch:    scratch.NewDir(cmp.Or(opts.Seams.FS, vfs.Default), filepath.Join(opts.Dir, "scratch")),
+		keys:       swarm.NewKeyring(opts.Cluster.Keys()...),
 		readCache:  newReadCache(opts.Config),
 		membership: join.NewMembership(opts.Peer, !opts.Seams.simulated(), logger),
 		settings:   reload.New(opts.Config, opts.sources, opts.Cluster.Secret, opts.LogLevel, logger),

@@ -13,5 +13,5 @@ func (d *Daemon) mirrorDeps() mirror.Deps {
 // each have their own.
 func (d *Daemon) publisher() *mirror.Publisher {
 	names, _ := d.node.(mirror.Names)
-	return mirror.NewPublisher(d.mirrorDeps(), d.ownedNames().ManagedBy(mirror.Manager), names, d.opts.Cluster.Secret)
+	return mirror.NewPublisher(d.mirrorDeps(), d.ownedNames().ManagedBy(mirror.Manager), names, d.secrets.First)
 }

@@ -50,6 +50,7 @@ func (d *Daemon) openSwarm(g *worker.Group) (err error) {
 	d.host, err = swarm.Open(swarm.Config{
 		Key:         d.opts.Identity.Key,
 		Secret:      d.opts.Cluster.Secret,
+		Keys:        d.keys,
 		Listen:      d.opts.Config.ClusterListen,
 		Announce:    d.opts.Config.ClusterAnnounce,
 		Connections: d.fds.Cluster,
@@ -267,7 +268,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 func (d *Daemon) openMonitor() {
 	var undialable func(peer.ID) bool
 	if d.host != nil {
-		d.prober = swarm.NewProber(d.host, d.trust, d.opts.Cluster.Secret, d.probeTargets, d.log)
+		d.prober = swarm.NewProber(d.host, d.trust, d.probeTargets, d.log)
 		d.seams.Refuses, undialable = d.prober.RefusedFor, d.prober.Undialable
 	}
 	d.monitor = monitor.New(monitor.Config{Self: d.ID()}, monitor.Deps{
@@ -356,8 +357,8 @@ func (d *Daemon) openCluster() (err error) {
 func (d *Daemon) serveRPC(events rpc.Events, warnings drainwarning.Checker, reads rpc.Reads) (rpc.Transport, error) {
 	addrsOf := func(id peer.ID) api.Member { return swarm.ConnectedAddrs(d.host, d.trust, id) }
 	return d.seams.RPC(rpc.Services{
-		Cluster: clusterHandler{d.cluster.AsLeader(), d.cluster, addrsOf},
-		Joiner:  joinHandler{d.cluster, d.monitor.Leaderless, d.access().Strictest},
+		Cluster: clusterHandler{d.cluster.AsLeader(), d.cluster, addrsOf, d.checkCredential},
+		Joiner:  joinHandler{d.cluster, d.monitor.Leaderless, d.access().Strictest, d.checkCredential},
 		Tracker: d.cluster,
 		Monitor: d.monitor,
 		Node:    nodeHandler{d.cluster, blocktransfer.Server{Store: d.node}, warnings, keyMover{d}, d.node},

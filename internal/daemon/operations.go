@@ -13,6 +13,7 @@ func (d *Daemon) openOperations() {
 		d.linkOperations(),
 		d.sortOperations(),
 		d.keyOperations(),
+		d.openSecrets(),
 		d.workerOperations(),
 		d.diskOperations(),
 		d.removalOperations(),

@@ -88,7 +88,7 @@ func (d *Daemon) startCore(g *worker.Group) error {
 	})
 	g.Start("log", d.log.Run)
 	if d.host != nil {
-		hints, err := swarm.NewHints(d.opts.Config.PeerAddresses, d.host, d.trust, d.opts.Cluster.Secret, d.logger)
+		hints, err := swarm.NewHints(d.opts.Config.PeerAddresses, d.host, d.trust, d.logger)
 		if err != nil {
 			return err
 		}
@@ -96,6 +96,7 @@ func (d *Daemon) startCore(g *worker.Group) error {
 		g.Go(worker.Essential("address-book", d.addresses.Run))
 		g.Go(worker.Essential("prober", d.prober.Run))
 	}
+	g.Go(worker.Loop("cluster-secret", d.secrets.Run))
 	g.Start("membership lookups", func(ctx context.Context) error { return d.trust.Vouch(ctx, d.remote) })
 	g.Go(worker.Essential("monitor", d.monitor.Run))
 	if d.opts.Deployment != nil && d.opts.Cluster.Founder {

@@ -55,13 +55,13 @@ type Publisher struct {
 	Deps
 	owned   OwnedNames
 	names   Names
-	secret  []byte
+	secret  func() []byte
 	records records.Store[api.Publication]
 }
 
 // NewPublisher returns a Publisher that keeps its IPNS keys in owned. While the cluster's version is too old
-// for that, it derives them from secret and sends the records to names. If names is nil, nothing can be published.
-func NewPublisher(deps Deps, owned OwnedNames, names Names, secret []byte) *Publisher {
+// for that, it derives them from the cluster's first secret and sends the records to names. If names is nil, nothing can be published.
+func NewPublisher(deps Deps, owned OwnedNames, names Names, secret func() []byte) *Publisher {
 	return &Publisher{Deps: deps, owned: owned, names: names, secret: secret, records: Kind.In(deps.Records)}
 }
 
@@ -75,7 +75,7 @@ func (p *Publisher) key(name string) (key crypto.PrivKey, ipnsName string, err e
 	if name != api.DefaultNamespace {
 		info += fmt.Sprint(" ", namespace.Created.UnixMicro())
 	}
-	seed, err := hkdf.Key(sha256.New, p.secret, nil, info, 32)
+	seed, err := hkdf.Key(sha256.New, p.secret(), nil, info, 32)
 	if err != nil {
 		return nil, "", err
 	}

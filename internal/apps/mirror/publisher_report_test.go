@@ -30,7 +30,7 @@ func TestPublisherReportsErrors(t *testing.T) {
 			w.records = recordtest.Table(t)
 			deps := w.deps()
 			deps.Cluster = refusingCluster{w, code}
-			p := NewPublisher(deps, &w.owned, w, []byte("secret"))
+			p := NewPublisher(deps, &w.owned, w, func() []byte { return []byte("secret") })
 			workers := workertest.Start(t, registry.Loop("publications", p.Lead))
 			if _, err := p.Publish(caller.Self(t.Context())); err != nil {
 				t.Fatal(err)

@@ -23,7 +23,7 @@ func (w *world) lead(t *testing.T) (p *Publisher, stop func()) {
 	if w.records == (records.Table{}) {
 		w.records = recordtest.Table(t)
 	}
-	p = NewPublisher(w.deps(), &w.owned, w, []byte("secret"))
+	p = NewPublisher(w.deps(), &w.owned, w, func() []byte { return []byte("secret") })
 	ctx, cancel := context.WithCancel(t.Context())
 	go p.Lead(ctx)
 	return p, func() { cancel(); synctest.Wait() }

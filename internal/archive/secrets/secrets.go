@@ -20,6 +20,9 @@ const version = 1
 // scheduleKind is never included: a restored cluster must not write to, or prune, the original's target by itself.
 const scheduleKind = "backup_schedule"
 
+// clusterSecretKind is never included either: a restored cluster keeps its own secret.
+const clusterSecretKind = "cluster_secret"
+
 // Contents is the decrypted file. Its JSON is permanent.
 type Contents struct {
 	Version  int       `json:"version"`
@@ -87,7 +90,9 @@ func Count(pinset Pinset) (n int) {
 	return n
 }
 
-func included(record state.Record) bool { return record.HasSecret && record.Kind != scheduleKind }
+func included(record state.Record) bool {
+	return record.HasSecret && record.Kind != scheduleKind && record.Kind != clusterSecretKind
+}
 
 // Seal writes the secrets of pinset to w, encrypted so that each of the recipients can read them.
 func Seal(w io.Writer, pinset Pinset, recipients []age.Recipient) error {
@@ -180,7 +185,7 @@ func (c Contents) Validate() error {
 		if err := r.Stored().Validate(); err != nil {
 			return api.Errorf(api.CodeInvalid, "%w", err)
 		}
-		if len(r.Secret) == 0 || r.Kind == scheduleKind {
+		if len(r.Secret) == 0 || !included(r.Stored()) {
 			return api.Errorf(api.CodeInvalid, "%s is not a record that a backup has", r.Stored().RecordKey)
 		}
 	}

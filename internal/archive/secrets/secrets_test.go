@@ -35,7 +35,7 @@ func (p testPinset) Webhooks(string) iter.Seq2[api.StoredWebhook, error] {
 
 func (p testPinset) Records(string, string) iter.Seq2[state.Record, error] {
 	return func(yield func(state.Record, error) bool) {
-		for _, kind := range []string{"backup_schedule", "follow", "name"} {
+		for _, kind := range []string{"backup_schedule", "cluster_secret", "follow", "name"} {
 			if record, _, _ := p.RecordSecret(state.RecordKey{Kind: kind, Namespace: "acme", Name: "a"}); !yield(record, nil) {
 				return
 			}
@@ -103,6 +103,7 @@ func TestOpenChecksTheContents(t *testing.T) {
 	for _, test := range []struct{ old, new, problem string }{
 		{"", "", "<nil>"}, {`:1,`, `:2,`, "upgrade"}, {`"version":1,`, ``, "version"}, {"https", "file", "http or https"},
 		{`"s"`, `""`, "needs a secret"}, {`"kind":"name"`, `"kind":"backup_schedule"`, "not a record that a backup has"},
+		{`"kind":"name"`, `"kind":"cluster_secret"`, "not a record that a backup has"},
 	} {
 		var sealed bytes.Buffer
 		w := must(age.Encrypt(&sealed, key.Recipient()))

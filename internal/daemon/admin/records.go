@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
@@ -21,7 +22,7 @@ import (
 func omittedNotes(pinset *state.Pinset, namespace string) []string {
 	notes, counts := omittedWebhooksNote(pinset, namespace), map[string]int{}
 	for record := range pinset.Records("", cmp.Or(namespace, api.AllNamespaces)) { // the export itself fails on a read error
-		if record.HasSecret {
+		if record.HasSecret && record.Kind != join.SecretKind { // a new cluster has its own
 			counts[record.Kind]++
 		}
 	}

@@ -60,6 +60,7 @@ var (
 			"POST /ipfs/pins/handover, GET /repair, GET /workers, GET /disks, POST /disks/retire, POST /disks/use, POST /debug/bundle, POST /publications, DELETE /publications, " +
 			"POST /backup/pinset, POST /backup/secrets, POST /backup/blocks, " +
 			"GET /restore/tenants, POST /restore/check, POST /restore/blocks, POST /restore/records, POST /restore/content, POST /restore/secrets, " +
+			"GET /secret, POST /secret/rotate, " +
 			"POST /publications/rekey, POST /owned-names/{label}/adopt, " +
 			"GET /denylist, POST /denylist/{cid}, DELETE /denylist/{cid}, GET /claims/{cid}, DELETE /claims/{cid}, " +
 			"POST /backup/schedule, DELETE /backup/schedule, POST /backup/schedule/run, GET /backup/status, " +

@@ -1,7 +1,6 @@
 package join
 
 import (
-	"bytes"
 	"context"
 	"crypto/hkdf"
 	"crypto/rand"
@@ -59,9 +58,8 @@ func enter(ctx context.Context, dir string, d Deployment, c config.Config, versi
 	e := candidate{dir: dir, deployment: d, cfg: c, version: version, logger: logger, ids: map[string]peer.ID{}}
 	info, err := datadir.LoadClusterInfo(dir)
 	if err == nil {
-		if !bytes.Equal(info.Secret, d.Secret.swarmKey()) {
-			return datadir.Peer{}, api.Errorf(api.CodeForbidden, "the deployment secret does not match the cluster of the peer in %s; "+
-				"use the secret of its first start", dir)
+		if err := e.checkSecret(ctx, info); err != nil {
+			return datadir.Peer{}, err
 		}
 		if !info.ScaledDown || len(d.Join) == 0 {
 			return datadir.Load(dir)
@@ -254,7 +252,7 @@ const waitingProtocol = "/holdfast/waiting/1"
 
 const requestTimeout = 20 * time.Second
 
-// Secret is shared by the peers of a deployment. Keys are derived from it; it is never transmitted.
+// Secret is shared by the peers of a deployment. Keys are derived from it; peers never store it.
 type Secret [32]byte
 
 // NewSecret returns a random Secret.

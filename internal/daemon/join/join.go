@@ -108,7 +108,7 @@ func requestJoin(ctx context.Context, h host.Host, token Token, request api.Join
 	case api.CodeOf(err) == api.CodeUnavailable:
 		return api.JoinReply{}, fmt.Errorf(
 			"not admitted: no cluster member could be reached; check that they are running, that their cluster.listen "+
-				"address is reachable from this machine, and that the token is from this cluster: %w", err)
+				"address is reachable from this machine, and that the token is from this cluster and newer than its last 'secret rotate': %w", err)
 	}
 	return api.JoinReply{}, fmt.Errorf("not admitted: %w", err)
 }

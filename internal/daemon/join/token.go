@@ -28,12 +28,13 @@ type Token struct {
 	Members    []datadir.Seed `json:"members"` // the members to contact
 }
 
-// newToken returns a token and the hash of its credential.
+// newToken returns a token and the hash of its credential. That ends with the secret's fingerprint, so a
+// rotation invalidates it.
 func newToken(info datadir.ClusterInfo, members []api.Member, expires time.Time) (Token, [32]byte) {
-	var credential [32]byte
+	var credential [24]byte
 	_, _ = rand.Read(credential[:]) // never fails
 	token := Token{ClusterID: info.ID, Secret: hex.EncodeToString(info.Secret),
-		Credential: hex.EncodeToString(credential[:]), Expires: expires.UTC().Truncate(time.Second)}
+		Credential: hex.EncodeToString(credential[:]) + Fingerprint(info.Secret), Expires: expires.UTC().Truncate(time.Second)}
 	for _, m := range members {
 		token.Members = append(token.Members, datadir.NewSeed(m))
 	}

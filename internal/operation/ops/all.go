@@ -17,6 +17,7 @@ var All = []operation.Declaration{
 	Trash, RestoreTrash, PurgeTrash, RestoreEntries, PurgeEntries,
 	CreateToken, Tokens, RevokeToken, PutToken, RemoveToken, DelegateToken, UseTokens,
 	Audit, RecordAudit,
+	RotateSecret, SecretStatus,
 	SetBackupSchedule, RemoveBackupSchedule, RunBackupSchedule, BackupStatus,
 	ChangeRecord,
 	Convert, LeaseShards, PlaceShard, PinShard, PinStripe, ReportBuild,

@@ -70,9 +70,16 @@ func (g *Gater) InterceptPeerDial(id peer.ID) bool {
 	return true
 }
 
-// InterceptAddrDial accepts everything, as do the following methods.
+// InterceptAddrDial accepts everything, as does InterceptAccept.
 func (g *Gater) InterceptAddrDial(peer.ID, multiaddr.Multiaddr) bool { return true }
 func (g *Gater) InterceptAccept(network.ConnMultiaddrs) bool         { return true }
-func (g *Gater) InterceptSecured(network.Direction, peer.ID, network.ConnMultiaddrs) bool {
-	return true
+
+// InterceptSecured refuses a non-member that uses a retired key. Nobody can vouch for it: a member with
+// such a key joined before the rotation, so this peer's own records list it.
+func (g *Gater) InterceptSecured(_ network.Direction, id peer.ID, conn network.ConnMultiaddrs) bool {
+	if keyed, ok := conn.(*keyedConn); !ok || keyed.ring.isCurrent(keyed.remote) {
+		return true
+	}
+	t := g.trust.Load()
+	return t != nil && t.listed(id)
 }

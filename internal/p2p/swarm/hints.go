@@ -29,14 +29,13 @@ type Hints struct {
 	addrs  []multiaddr.Multiaddr
 	host   host.Host
 	trust  *Trust
-	secret []byte // the swarm's pre-shared key
 	logger *slog.Logger
 }
 
 // NewHints parses the configured multiaddrs of other peers and returns a Hints that dials them; Run starts
 // it.
-func NewHints(texts []string, h host.Host, t *Trust, secret []byte, logger *slog.Logger) (*Hints, error) {
-	hints := &Hints{host: h, trust: t, secret: secret, logger: logger}
+func NewHints(texts []string, h host.Host, t *Trust, logger *slog.Logger) (*Hints, error) {
+	hints := &Hints{host: h, trust: t, logger: logger}
 	for _, text := range texts {
 		addr, err := multiaddr.NewMultiaddr(text)
 		if err != nil {
@@ -93,7 +92,7 @@ func (hs *Hints) missesMembers() bool {
 func (hs *Hints) connect(ctx context.Context, at multiaddr.Multiaddr) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	id, err := Identify(ctx, hs.host, hs.secret, at)
+	id, err := identify(ctx, hs.host, at)
 	switch {
 	case errors.Is(err, ErrSelf) || id == hs.host.ID():
 		return nil

@@ -28,6 +28,7 @@ import (
 type Config struct {
 	Key         crypto.PrivKey // this peer's key
 	Secret      []byte         // 32-byte pre-shared key
+	Keys        *Keyring       // if not nil, connections use these keys instead of Secret; needs a Gater
 	Listen      []string       // multiaddrs; empty to dial only
 	Announce    []string       // multiaddrs advertised to other peers instead of the listen addresses
 	Connections int            // maximum number of connections
@@ -46,7 +47,9 @@ func Open(c Config) (host.Host, error) {
 		libp2p.Ping(false), // unused
 		libp2p.Identity(c.Key),
 		libp2p.PrivateNetwork(c.Secret),
-		libp2p.Transport(incoming.hostTransport),
+		libp2p.Transport(func(upgrade transport.Upgrader, resources network.ResourceManager) (transport.Transport, error) {
+			return incoming.hostTransport(c.withKeys(upgrade), resources)
+		}),
 		libp2p.Security(libp2ptls.ID, c.newTLS),
 		libp2p.Security(noise.ID, noise.New),
 		libp2p.Muxer(muxer.ID, muxer.NewBounded()),

@@ -35,6 +35,11 @@ func Identify(ctx context.Context, h host.Host, secret []byte, addr multiaddr.Mu
 	if err := checkGreeting(ctx, secret, addr); err != nil {
 		return "", err
 	}
+	return identify(ctx, h, addr)
+}
+
+// identify is Identify for a member, whose secret may be older or newer than the other peer's.
+func identify(ctx context.Context, h host.Host, addr multiaddr.Multiaddr) (peer.ID, error) {
 	if transport, id := peer.SplitAddr(addr); id != "" && transport != nil {
 		return id, nil
 	}
@@ -72,32 +77,47 @@ const greeting = "\x13/multistream/1.0.0\n"
 
 const greetingTimeout = 2 * time.Second
 
-// checkGreeting checks that something listens at addr and uses the same secret. With a wrong
+// checkGreeting checks that something listens at addr and that secret is its current one. With a wrong
 // secret, a handshake may time out instead of failing, which looks like an overloaded host.
 func checkGreeting(ctx context.Context, secret []byte, addr multiaddr.Multiaddr) error {
+	unknown := make([]byte, 32) // a peer answers an unknown key with its current one
+	_, _ = rand.Read(unknown)   // never fails
+	hello, err := greet(ctx, addr, unknown)
+	if hello != nil && keyOf(*hello, [][]byte{secret}) == nil {
+		return ErrWrongSecret
+	}
+	return err // without an answer, leave it to the handshake
+}
+
+// HasKey reports whether key is a current or retired key of the peer at addr. It authenticates nobody.
+func HasKey(ctx context.Context, addr multiaddr.Multiaddr, key []byte) bool {
+	hello, _ := greet(ctx, addr, key)
+	return hello != nil && keyOf(*hello, [][]byte{key}) != nil
+}
+
+// greet sends the greeting under key and returns the answer, or nil if the listener is silent, busy or not libp2p.
+func greet(ctx context.Context, addr multiaddr.Multiaddr, key []byte) (*[helloBytes]byte, error) {
 	network, at, err := manet.DialArgs(addr)
 	if err != nil {
-		return fmt.Errorf("%s: %w", addr, err)
+		return nil, fmt.Errorf("%s: %w", addr, err)
 	}
 	var dialer net.Dialer
 	conn, err := dialer.DialContext(ctx, network, at)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUnreachable, err)
+		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	defer conn.Close()
-	protected, err := pnet.NewProtectedConn(secret, conn)
+	protected, err := pnet.NewProtectedConn(key, conn)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := conn.SetReadDeadline(time.Now().Add(greetingTimeout)); err != nil {
-		return err
+	if err := conn.SetDeadline(time.Now().Add(greetingTimeout)); err != nil {
+		return nil, err
 	}
-	received := make([]byte, len(greeting))
-	if _, err := io.ReadFull(protected, received); err != nil {
-		return nil // silent, busy or not libp2p: leave it to the handshake
+	_, _ = io.WriteString(protected, greeting) // the read fails too
+	var hello [helloBytes]byte
+	if _, err := io.ReadFull(conn, hello[:]); err != nil {
+		return nil, nil
 	}
-	if string(received) != greeting {
-		return ErrWrongSecret
-	}
-	return nil
+	return &hello, nil
 }

@@ -67,7 +67,7 @@ const (
 
 // NewProber returns a Prober that checks whether the members listed by watched refuse connections;
 // Run starts it.
-func NewProber(h host.Host, t *Trust, secret []byte, watched func() []peer.ID, raft Leadership) *Prober {
+func NewProber(h host.Host, t *Trust, watched func() []peer.ID, raft Leadership) *Prober {
 	closed := make(chan struct{}, 1)
 	h.Network().Notify(&network.NotifyBundle{DisconnectedF: func(network.Network, network.Conn) {
 		select {
@@ -77,7 +77,7 @@ func NewProber(h host.Host, t *Trust, secret []byte, watched func() []peer.ID, r
 	}})
 	return &Prober{watched: watched, targets: map[peer.ID]*target{}, locating: make(chan struct{}, maxDials), refuses: refuses,
 		connected: func(id peer.ID) bool { return h.Network().Connectedness(id) == network.Connected },
-		locate:    func(ctx context.Context, id peer.ID) multiaddr.Multiaddr { return locate(ctx, h, t, secret, id) },
+		locate:    func(ctx context.Context, id peer.ID) multiaddr.Multiaddr { return locate(ctx, h, t, id) },
 		rest: func(ctx context.Context, watched []peer.ID) bool {
 			changed := raft.LeaderChanged()
 			if leader, known := raft.Leader(); !known || !slices.Equal(watched, []peer.ID{leader}) {
@@ -210,7 +210,7 @@ func (p *Prober) probe(ctx context.Context, id peer.ID, s *target, connected boo
 }
 
 // locate returns the address at which a member was dialed, or else an advertised one that works.
-func locate(ctx context.Context, h host.Host, t *Trust, secret []byte, id peer.ID) multiaddr.Multiaddr {
+func locate(ctx context.Context, h host.Host, t *Trust, id peer.ID) multiaddr.Multiaddr {
 	for _, c := range slices.Backward(h.Network().ConnsToPeer(id)) { // newest first
 		if c.Stat().Direction == network.DirOutbound {
 			return c.RemoteMultiaddr()
@@ -226,7 +226,7 @@ func locate(ctx context.Context, h host.Host, t *Trust, secret []byte, id peer.I
 		}
 		for _, at := range Transports(m) {
 			dial, cancel := context.WithTimeout(ctx, dialTimeout)
-			found, err := Identify(dial, h, secret, at)
+			found, err := identify(dial, h, at)
 			cancel()
 			if err == nil && found == id {
 				return at

@@ -137,7 +137,7 @@ func TestLocateAndRefuse(t *testing.T) {
 	trust := NewTrust(h.ID(), record{{ID: dialler.ID(), Addresses: append([]multiaddr.Multiaddr{nowhere, h.Addrs()[0]}, dialler.Addrs()...)}}, nil,
 		func(peer.ID) netip.Prefix { return netip.Prefix{} })
 	for name, other := range map[string]host.Host{"we dialled it": dialled, "it dialled us": dialler} {
-		at := locate(t.Context(), h, trust, secret, other.ID())
+		at := locate(t.Context(), h, trust, other.ID())
 		if at == nil || !at.Equal(other.Addrs()[0]) {
 			t.Fatalf("%s: met at %v, it listens at %v", name, at, other.Addrs())
 		}
@@ -154,7 +154,7 @@ func TestLocateAndRefuse(t *testing.T) {
 	if refuses(t.Context(), multiaddr.StringCast("/dns4/nobody.invalid/tcp/1")) {
 		t.Error("an unknown name refuses")
 	}
-	if at := locate(t.Context(), h, NewTrust(h.ID(), record{{ID: "x", Addresses: []multiaddr.Multiaddr{nowhere}}}, nil, nil), secret, "x"); at != nil {
+	if at := locate(t.Context(), h, NewTrust(h.ID(), record{{ID: "x", Addresses: []multiaddr.Multiaddr{nowhere}}}, nil, nil), "x"); at != nil {
 		t.Errorf("nobody was met at %s", at)
 	}
 }

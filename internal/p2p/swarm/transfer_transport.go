@@ -51,7 +51,7 @@ func openTransfers(c Config, h host.Host, incoming *transferListener) (*swarm.Sw
 	if err != nil {
 		return nil, err
 	}
-	dialer, err := newTCP(upgrade, resources)
+	dialer, err := newTCP(c.withKeys(upgrade), resources)
 	if err != nil {
 		return nil, err
 	}

@@ -50,6 +50,9 @@ func unwrapPSK(protected net.Conn) net.Conn {
 		return nil
 	}
 	bare, _ := field.Interface().(net.Conn)
+	if keyed, ok := bare.(*keyedConn); ok {
+		return keyed.Conn
+	}
 	return bare
 }
 

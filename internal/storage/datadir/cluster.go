@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -17,6 +18,8 @@ import (
 type ClusterInfo struct {
 	ID     string // cluster ID
 	Secret []byte // 32-byte pre-shared key of the cluster swarm
+	// Retired holds the earlier values of Secret, oldest first.
+	Retired [][]byte
 	// Founder means that this peer created the cluster and may bootstrap Raft.
 	Founder bool
 	// Founded means that this peer has bootstrapped Raft. It never does so again: a second cluster with
@@ -36,9 +39,13 @@ type ClusterInfo struct {
 	Seeds []api.Member
 }
 
+// Keys returns the retired secrets and then the current one.
+func (c ClusterInfo) Keys() [][]byte { return append(slices.Clip(c.Retired), c.Secret) }
+
 type clusterJSON struct {
 	ID         string    `json:"cluster_id"`
 	Secret     string    `json:"secret"`
+	Retired    []string  `json:"retired_secrets,omitempty"`
 	Founder    bool      `json:"founder,omitempty"`
 	Founded    bool      `json:"founded,omitempty"`
 	Removed    bool      `json:"removed,omitempty"`
@@ -90,6 +97,13 @@ func LoadClusterInfo(dir string) (ClusterInfo, error) {
 	}
 	info := ClusterInfo{ID: stored.ID, Secret: secret, Founder: stored.Founder, Founded: stored.Founded, Removed: stored.Removed,
 		ScaledDown: stored.ScaledDown, Recovered: stored.Recovered, Settings: stored.Settings}
+	for _, text := range stored.Retired {
+		key, err := hex.DecodeString(text)
+		if err != nil || len(key) != 32 {
+			return ClusterInfo{}, unusable(path, errors.New("each of retired_secrets must be 64 hexadecimal digits"))
+		}
+		info.Retired = append(info.Retired, key)
+	}
 	for _, m := range stored.Seeds {
 		member, err := m.Member()
 		if err != nil {
@@ -104,6 +118,9 @@ func LoadClusterInfo(dir string) (ClusterInfo, error) {
 func (c ClusterInfo) Save(dir string) error {
 	stored := clusterJSON{ID: c.ID, Secret: hex.EncodeToString(c.Secret), Founder: c.Founder, Founded: c.Founded, Removed: c.Removed,
 		ScaledDown: c.ScaledDown, Recovered: c.Recovered, Settings: c.Settings}
+	for _, key := range c.Retired {
+		stored.Retired = append(stored.Retired, hex.EncodeToString(key))
+	}
 	for _, m := range c.Seeds {
 		stored.Seeds = append(stored.Seeds, NewSeed(m))
 	}

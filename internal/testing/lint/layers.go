@@ -200,7 +200,7 @@ var layers = []layer{
 	{pkg: "internal/version", why: whySupport},
 
 	{pkg: "internal/daemon/join", why: "it runs before the peer's components exist",
-		may: []string{"config", "rpc", "state", "internal/p2p/swarm", "internal/storage/datadir"}},
+		may: []string{"config", "rpc", "state", "internal/p2p/swarm", "internal/pinset/records", "internal/storage/datadir"}},
 	{pkg: "internal/daemon/admin", why: "it also works on a stopped peer", may: []string{
 		"cluster", "config", "consensus", "restapi", "state", "internal/pinset/backup", "internal/pinset/importer", "internal/pinset/records", "internal/http/httpserver", "internal/daemon/join",
 		"internal/content/versions", "internal/reserve", "internal/storage", "internal/util"}},
