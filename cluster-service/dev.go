@@ -10,7 +10,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/dev"
 	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 )
@@ -20,13 +19,15 @@ func devCommand(p program) *cli.Command {
 		Name:  "dev",
 		Usage: "Run a local test cluster of several peers in one process",
 		Description: "Peers listen on loopback. The first uses the default ports (REST API 9094, IPFS proxy 9095, cluster swarm 9096, " +
-			"Pinning Service API 9097, IPFS swarm 4001), and each further peer adds 10. Without --dir, all data is deleted on " +
+			"Pinning Service API 9097, gateway 9099, IPFS swarm 4001), and each further peer adds 10. " +
+			"A gateway whose port is in use takes a free one. Without --dir, all data is deleted on " +
 			"exit. No other machine is contacted unless --public is set.\n\nExample:\n  cluster-service dev --peers 5",
 		Flags: []cli.Flag{
 			&cli.IntFlag{Name: "peers", Value: 3, Usage: fmt.Sprintf("`NUMBER` of peers, 1 to %d", dev.MaxPeers)},
 			&cli.StringFlag{Name: "dir", Usage: "keep the peers' data in `DIR` and reuse it on the next run"},
 			&cli.BoolFlag{Name: "json", Usage: "when ready, print the addresses as one line of JSON"},
 			&cli.IntFlag{Name: "shift", Usage: "add `N` to every port, to avoid ports that are in use"},
+			&cli.BoolFlag{Name: "no-gateway", Usage: "run the peers without HTTP gateways"},
 			&cli.BoolFlag{Name: "public", Usage: "connect the IPFS nodes to the public IPFS network"},
 			&cli.StringFlag{Name: "log", Value: "error", Usage: "log `LEVEL`: debug, info, warn or error"},
 		},
@@ -43,7 +44,7 @@ func (p program) dev(c *cli.Context) (err error) {
 		defer os.RemoveAll(dir)
 	}
 	cluster, err := dev.New(dev.Options{Peers: c.Int("peers"), Dir: dir, Public: c.Bool("public"), Shift: c.Int("shift"), Version: apiVersion(),
-		Logger: logging.New(logging.ParseLevel(c.String("log")), "text", p.err), Environment: p.lookup})
+		Logger: logging.New(logging.ParseLevel(c.String("log")), "text", p.err), Environment: p.lookup, Gateway: !c.Bool("no-gateway")})
 	if err != nil {
 		return err
 	}
@@ -74,10 +75,12 @@ func (p program) printDevPeers(peers []dev.Peer) {
 	if url := peers[0].Dashboard; url != "" {
 		fmt.Fprintf(p.out, "\nDashboard: %s\n", url)
 	}
-	fmt.Fprint(p.out, "\nTry, in another terminal:\n\n")
-	if peers[0].REST != config.New().RESTListen[0] {
-		fmt.Fprintf(p.out, "  export CLUSTER_CTL_HOST=%s\n", peers[0].REST)
+	if url := peers[0].Gateway; url != "" {
+		fmt.Fprintf(p.out, "Gateway:   %s/ipfs/CID\n", url)
 	}
+	fmt.Fprint(p.out, "\nTry, in another terminal:\n\n")
+	// Also for the default address: a saved login would send the commands to another cluster.
+	fmt.Fprintf(p.out, "  export CLUSTER_CTL_HOST=%s\n", peers[0].REST)
 	fmt.Fprintf(p.out, `  %[2]s peers ls
   echo hello | %[2]s add --wait -
   %[2]s pin ls

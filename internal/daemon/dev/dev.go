@@ -36,6 +36,7 @@ type Options struct {
 	Peers       int    // 1 to MaxPeers
 	Dir         string // holds one data directory per peer
 	Public      bool   // connect the IPFS nodes to the public network
+	Gateway     bool   // give each peer an HTTP gateway
 	Shift       int    // added to every port
 	Version     api.Version
 	Logger      *slog.Logger
@@ -58,6 +59,8 @@ type Peer struct {
 	Swarm   string `json:"ipfs_swarm"`
 	// Dashboard is a URL, or empty if the dashboard is turned off.
 	Dashboard string `json:"dashboard,omitempty"`
+	// Gateway is a URL, or empty if the peer has no gateway.
+	Gateway string `json:"gateway,omitempty"`
 }
 
 // Cluster is a set of peers in one process.
@@ -92,11 +95,15 @@ func dashboardURL(cfg config.Config) string {
 	if !cfg.Dashboard {
 		return ""
 	}
-	scheme := "http"
-	if cfg.TLSCert != "" && cfg.ServesTLS("restapi") {
-		scheme = "https"
+	return scheme(cfg, "restapi") + "://127.0.0.1:" + path.Base(cfg.RESTListen[0]) + "/ui/"
+}
+
+// scheme returns the URL scheme of a listener.
+func scheme(cfg config.Config, listener string) string {
+	if cfg.TLSCert != "" && cfg.ServesTLS(listener) {
+		return "https"
 	}
-	return scheme + "://127.0.0.1:" + path.Base(cfg.RESTListen[0]) + "/ui/"
+	return "http"
 }
 
 // settings returns the configuration of peer k, which listens on loopback only.
@@ -104,6 +111,10 @@ func (c *Cluster) settings(k int) (config.Config, error) {
 	effective, err := config.Load("", c.opts.Environment, nil)
 	if err != nil {
 		return config.Config{}, err
+	}
+	if c.opts.Gateway { // unless ipfs.gateway_auth is set, it requires credentials if the APIs do
+		effective.SetGatewayDefault(config.GatewayRestricted, "")
+		effective.GatewayDefault = config.GatewayAsSet
 	}
 	cfg := effective.Config
 	at := func(port int) []string {
@@ -121,6 +132,9 @@ func (c *Cluster) settings(k int) (config.Config, error) {
 // peer fails. A removed peer keeps running.
 func (c *Cluster) Run(ctx context.Context, ready func([]Peer)) error {
 	if err := c.checkPorts(); err != nil {
+		return err
+	}
+	if err := c.addGateways(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
