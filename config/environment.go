@@ -11,7 +11,7 @@ import (
 // otherVariables are the CLUSTER_ variables that the programs read and that are not settings.
 var otherVariables = []string{"CLUSTER_DIR", "CLUSTER_INIT", "CLUSTER_FOUNDER", "CLUSTER_JOIN", "CLUSTER_SECRET", "CLUSTER_SECRET_FILE",
 	"CLUSTER_CREDENTIALS", "CLUSTER_CREDENTIALS_FILE", "CLUSTER_TOKEN", "CLUSTER_FORCE_HTTP", "CLUSTER_CTL_HOST", "CLUSTER_CTL_SECRET", "CLUSTER_IMPORT_TOKEN",
-	"CLUSTER_NAMESPACE", "CLUSTER_CTL_BACKUP_TARGET", "CLUSTER_CTL_BACKUP_CACHE"}
+	"CLUSTER_NAMESPACE", "CLUSTER_CTL_CLUSTER", "CLUSTER_CTL_BACKUP_TARGET", "CLUSTER_CTL_BACKUP_CACHE"}
 
 // ipfsClusterKeys maps IPFS Cluster's variables to Holdfast's settings. An empty key means that
 // there is no equivalent.

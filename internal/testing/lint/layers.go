@@ -195,6 +195,7 @@ var layers = []layer{
 	{pkg: "internal/storage/datadir", may: with(storage, "config"), why: whySupport},
 	{pkg: "internal/storage/diskmonitor", may: []string{"config", "node", "internal/reserve", "internal/storage"}, why: whySupport},
 	{pkg: "internal/testing", may: storage, why: whySupport},
+	{pkg: "internal/testing/refdoc", may: []string{"internal/util/cliutil"}, why: whySupport},
 	{pkg: "internal/testing/simnode", may: with(storage, "internal/nodeseam"), why: whySupport},
 	{pkg: "internal/util", why: whySupport},
 	{pkg: "internal/version", why: whySupport},
@@ -226,6 +227,7 @@ var layers = []layer{
 	{pkg: "cluster-ctl/internal/dirsync", why: "it reaches the cluster only through the client",
 		may: []string{"internal/content/dag", "internal/content/dagbuild", "internal/content/filetree"}},
 	{pkg: "cluster-ctl/internal/extract", why: "it only writes files"},
+	{pkg: "cluster-ctl/internal/logins", may: []string{"internal/parse", "internal/storage/atomicfile"}, why: "it only stores one file"},
 	{pkg: "cluster-ctl/show", may: []string{"internal/archive"}, why: "it only prints"},
 	{pkg: "cluster-ctl/source", why: "it only reads pins from other systems"},
 }
