@@ -23,7 +23,7 @@ import (
 )
 
 func backupCommand(p *program) *cli.Command {
-	return group("backup", "Back up the pins and their content to a directory or an S3 bucket, and restore them",
+	return group("backup", "Back up the cluster on a schedule, and restore it",
 		backupRunCommand(p), backupLsCommand(p), backupVerifyCommand(p), backupPruneCommand(p), backupRestoreCommand(p),
 		backupScheduleCommand(p), backupStatusCommand(p))
 }

@@ -18,7 +18,7 @@ import (
 )
 
 func backupScheduleCommand(p *program) *cli.Command {
-	return group("schedule", "Let the cluster make backups by itself", backupScheduleSetCommand(p),
+	return group("schedule", "Let the cluster make backups by itself (recommended)", backupScheduleSetCommand(p),
 		&cli.Command{
 			Name:  "run",
 			Usage: "Start a scheduled backup now",

@@ -49,7 +49,7 @@ func (p *program) completeValues(ctx context.Context, request cliutil.ValuesRequ
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
 	// The line is parsed as usual, but every command's action is replaced.
-	quiet := &program{Screen: show.Screen{Out: io.Discard, Err: io.Discard}}
+	quiet := &program{Screen: show.Screen{Out: io.Discard, Err: io.Discard}, args: args, loginsPath: p.loginsPath}
 	app, code := quiet.app(), exitLocalError
 	app.EnableBashCompletion, app.UseShortOptionHandling = false, true
 	app.Action = func(c *cli.Context) error {

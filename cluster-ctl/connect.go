@@ -21,6 +21,8 @@ import (
 
 func globalFlags() []cli.Flag {
 	return []cli.Flag{
+		&cli.StringFlag{Name: "cluster", EnvVars: []string{"CLUSTER_CTL_CLUSTER"}, DefaultText: "the current one",
+			Usage: "use the cluster that 'cluster-ctl login' saved as `NAME`"},
 		&cli.StringFlag{Name: "host", Aliases: []string{"l"}, Value: client.DefaultAddr, EnvVars: []string{"CLUSTER_CTL_HOST"},
 			Usage: "comma-separated `ADDRESSES` of peers, tried in order: multiaddrs, URLs or HOST:PORT"},
 		&cli.StringFlag{Name: "secret", EnvVars: []string{"CLUSTER_CTL_SECRET"},
@@ -47,16 +49,29 @@ func globalFlags() []cli.Flag {
 	}
 }
 
-// before builds the API client from the global flags. It runs before every command.
+// before applies the global flags and the saved login. It runs before every command.
 func (p *program) before(c *cli.Context) error {
 	if err := p.setEncoding(c); err != nil {
 		return err
 	}
-	config := client.Config{HTTPS: c.Bool("https"), Timeout: timeoutFlag(c),
-		Read: api.ReadPoint{Consistent: c.Bool("consistent"), Index: c.Uint64("wait-index")}}
-	for _, addr := range strings.Split(c.String("host"), ",") {
-		config.Addrs = append(config.Addrs, strings.TrimSpace(addr))
+	if err := p.applyLogin(c); err != nil {
+		return err
 	}
+	return p.connect(c)
+}
+
+// splitHosts returns the addresses in a value of --host.
+func splitHosts(list string) (addrs []string) {
+	for addr := range strings.SplitSeq(list, ",") {
+		addrs = append(addrs, strings.TrimSpace(addr))
+	}
+	return addrs
+}
+
+// connect builds the API client from the global flags.
+func (p *program) connect(c *cli.Context) error {
+	config := client.Config{Addrs: splitHosts(c.String("host")), HTTPS: c.Bool("https"), Timeout: timeoutFlag(c),
+		Read: api.ReadPoint{Consistent: c.Bool("consistent"), Index: c.Uint64("wait-index")}}
 	var err error
 	if config.Token, err = syntax.Token(c.String("token")); err != nil {
 		return usagef("--token: %v", err)
@@ -78,7 +93,7 @@ func (p *program) before(c *cli.Context) error {
 			return usagef("--basic-auth has no user name; use USER:PASSWORD")
 		}
 	}
-	p.hasAPIToken = strings.HasPrefix(cmp.Or(config.Token, config.Password), api.TokenPrefix)
+	p.apiTokenID, p.hasAPIToken = tokenID(cmp.Or(config.Token, config.Password))
 	if (config.User != "" || config.Token != "" || c.IsSet("cert")) && !c.Bool("force-http") {
 		config.HTTPS = true
 	}

@@ -21,7 +21,10 @@ const contentPathHelp = "PATH is a CID, CID/name…, /ipfs/… or /ipns/…. Wit
 // contentPath returns the path that the argument and --name of get, cat or ls identify.
 func (p *program) contentPath(c *cli.Context) (api.Path, error) {
 	text := c.Args().First()
-	if c.Args().Len() > 1 || !namesPin(c) {
+	if !namesPin(c) {
+		return "", usagef("expected one CID or path, got 0 arguments; 'cluster-ctl pin ls' lists the pins")
+	}
+	if c.Args().Len() > 1 {
 		return "", usagef("expected one CID or path, got %d arguments", c.Args().Len())
 	}
 	if c.IsSet("name") {

@@ -20,7 +20,7 @@ import (
 )
 
 func distCommand(p *program) *cli.Command {
-	return group("dist", "Publish software releases on a site that the cluster keeps",
+	return group("dist", "Distribute signed software releases",
 		distKeygenCommand(p), distPublishCommand(p), distLsCommand(p), distVerifyCommand(p), distRmCommand(p))
 }
 

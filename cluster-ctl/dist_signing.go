@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -74,6 +75,11 @@ func (p *program) keyPassword(c *cli.Context, prompt string) (string, error) {
 	if !ok || !p.interactive {
 		return "", usagef("the key is encrypted; set %s, or run the command on a terminal", passwordVariable)
 	}
+	return p.promptWithoutEcho(c.Context, in, prompt)
+}
+
+// promptWithoutEcho reads a line from the terminal in. It restores the echo if it is interrupted.
+func (p *program) promptWithoutEcho(ctx context.Context, in *os.File, prompt string) (string, error) {
 	terminal := int(in.Fd())
 	before, err := term.GetState(terminal)
 	if err != nil {
@@ -91,8 +97,8 @@ func (p *program) keyPassword(c *cli.Context, prompt string) (string, error) {
 	select {
 	case err := <-read:
 		return string(password), err
-	case <-c.Context.Done():
-		return "", both(c.Context.Err(), term.Restore(terminal, before))
+	case <-ctx.Done():
+		return "", both(ctx.Err(), term.Restore(terminal, before))
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 func downloadLinkCommand(p *program) *cli.Command {
-	return group("download-link", "Manage expiring URLs that download one file or directory without credentials",
+	return group("download-link", "Share a file or directory through a URL that expires",
 		linkCreateCommand(p), linkLsCommand(p), linkRevokeCommand(p))
 }
 

@@ -14,7 +14,7 @@ import (
 func healthCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "health",
-		Usage: "Check the health of the cluster or a peer, and show alerts and metrics",
+		Usage: "Check the cluster's health, alerts and metrics",
 		Description: "Without a subcommand, checks whether the peer can accept writes, like 'health ready'. Prints \"ready\", or the " +
 			"reasons why not. The exit code is 2 if the peer is not ready and 1 if it is unreachable. " +
 			"'health check' covers the entire cluster.",

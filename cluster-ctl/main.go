@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/internal/logins"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
@@ -27,7 +28,7 @@ func main() {
 	screen := show.Screen{Out: os.Stdout, Err: os.Stderr, Terminal: term.IsTerminal(int(os.Stderr.Fd())), Lines: terminalLines,
 		Columns: terminalColumns(os.Stdout), ErrColumns: terminalColumns(os.Stderr)}
 	p := &program{Screen: screen, in: os.Stdin, interactive: term.IsTerminal(int(os.Stdin.Fd())),
-		outTerminal: term.IsTerminal(int(os.Stdout.Fd()))}
+		outTerminal: term.IsTerminal(int(os.Stdout.Fd())), loginsPath: logins.DefaultPath()}
 	code := p.run(ctx, os.Args)
 	stop()
 	os.Exit(code)
@@ -51,6 +52,9 @@ type program struct {
 	outTerminal bool           // stdout is a terminal, also one that reports no size
 	compat      bool           // print output as ipfs-cluster-ctl does
 	hasAPIToken bool           // the credential is an API token
+	apiTokenID  string         // its ID
+	loginsPath  string         // the file of saved logins; empty for none
+	loginInUse  string         // the saved cluster whose credentials are sent, if any
 	cluster     *client.Client // set before a command runs
 	resumeKey   *string        // replaces the command's --key if that was the key of --cert
 	members     []api.ID       // the peers, once listMembers has fetched them
@@ -68,7 +72,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	// Combined short flags (-rq) are disabled during shell completion, because the parser would reject
 	// partial flags.
 	app.UseShortOptionHandling = !cliutil.Completing(args)
-	err := app.RunContext(ctx, cliutil.ReorderArgs(app, args))
+	err := suggestions.Run(ctx, app, args)
 	p.report(err)
 	if api.CodeOf(err) == api.CodeNotFound {
 		p.hintOtherForms(ctx)
@@ -81,7 +85,8 @@ func (p *program) app() *cli.App {
 		Name:    "cluster-ctl",
 		Usage:   "Manage the pins and peers of a Holdfast cluster",
 		Version: version.String(),
-		Description: "Connects to the REST API of one peer, chosen with --host. Flags can come before or after arguments.\n\n" +
+		Description: "Connects to the REST API of a peer: the one that --host names, the one saved by 'cluster-ctl login', or the one on this " +
+			"machine. Flags can come before or after arguments.\n\n" + recommendedHelp + "\n\n" +
 			"Exit codes: 0 success; 1 invalid arguments, connection failure or another local error; 2 the peer returned an " +
 			"error; 3 unknown command; 4 or 5 a backup was saved or restored with incomplete pins; 62 --wait-timeout expired; 125 interrupted.\n\n" + cliutil.ManualHelp + "\n\n" +
 			"Examples:\n  cluster-ctl add report.pdf\n  cluster-ctl pin add --wait CID\n  cluster-ctl status CID\n  cluster-ctl peers ls",
@@ -97,12 +102,14 @@ func (p *program) app() *cli.App {
 	}
 	app.Commands = p.commands()
 	cliutil.Walk(app.Commands, p.finishCommand)
+	pointToRecommendedWays(app)
+	cliutil.GroupHelp(app, commandGroups)
 	cliutil.ExtendDurations(app)
 	cliutil.ShortenUsageErrors(app, usagef)
 	return app
 }
 
-// commands returns the top-level commands, in the order of the help.
+// commands returns the top-level commands. Each needs an entry in commandGroups.
 func (p *program) commands() []*cli.Command {
 	return []*cli.Command{
 		idCommand(p),
@@ -147,11 +154,13 @@ func (p *program) commands() []*cli.Command {
 		webhookCommand(p),
 		auditCommand(p),
 		secretCommand(p),
-		group("ipfs", "Manage the peers' IPFS nodes", ipfsGCCommand(p), ipfsPinsCommand(p), ipfsUnpinCommand(p)),
+		group("ipfs", "Collect garbage, and manage the IPFS nodes' own pins", ipfsGCCommand(p), ipfsPinsCommand(p), ipfsUnpinCommand(p)),
 		benchCommand(p),
 		versionCommand(p),
 		healthCommand(p),
 		completionCommand(),
+		loginCommand(p),
+		logoutCommand(p),
 		commandsCommand(),
 		cliutil.Manual(1),
 	}
@@ -206,13 +215,16 @@ func (p *program) finishCommand(command *cli.Command) {
 // unknownCommand is the action of a group: it prints the help, or rejects an unknown subcommand.
 func unknownCommand(c *cli.Context) error {
 	if !c.Args().Present() {
+		if c.Command.Name == c.App.Name {
+			return cli.ShowAppHelp(c)
+		}
 		return cli.ShowSubcommandHelp(c)
 	}
 	name := "cluster-ctl"
 	if c.Command != nil && c.Command.HelpName != "" {
 		name = c.Command.HelpName
 	}
-	return &unknownCommandError{fmt.Sprintf("unknown command %q; '%s --help' lists the commands", syntax.Redact(c.Args().First()), name)}
+	return &unknownCommandError{fmt.Sprintf("unknown command %q%s; '%s --help' lists the commands", syntax.Redact(c.Args().First()), suggestions.For(c), name)}
 }
 
 // commandsCommand lists every command on a line of its own, for scripts.

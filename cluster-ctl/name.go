@@ -11,7 +11,7 @@ import (
 )
 
 func nameCommand(p *program) *cli.Command {
-	return group("name", "Publish IPNS names that the cluster owns and renews",
+	return group("name", "Manage IPNS names, the permanent addresses of sites",
 		nameCreateCommand(p), namePublishCommand(p), nameLsCommand(p), nameRenameCommand(p),
 		nameImportCommand(p), nameAdoptCommand(p), nameExportCommand(p), nameRmCommand(p))
 }

@@ -58,7 +58,7 @@ func (p *program) applyAllNamespaces(c *cli.Context) (bool, error) {
 }
 
 func namespaceCommand(p *program) *cli.Command {
-	return group("namespace", "Manage namespaces: separate sets of pins with their own tokens, quota and usage",
+	return group("namespace", "Manage customers, each with its own pins, tokens and quota",
 		namespaceCreateCommand(p), namespaceLsCommand(p), namespaceUpdateCommand(p),
 		namespaceSuspendCommand(p), namespaceResumeCommand(p), namespaceRmCommand(p))
 }

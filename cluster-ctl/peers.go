@@ -287,7 +287,7 @@ func idCommand(p *program) *cli.Command {
 func versionCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "version",
-		Usage: "Show the contacted peer's version (--version shows that of cluster-ctl)",
+		Usage: "Show the peer's version (--version shows that of cluster-ctl)",
 		Action: func(c *cli.Context) error {
 			v, err := p.cluster.Version(c.Context)
 			return printResult(&p.Screen, v, err, func(w io.Writer, v api.Version) { fmt.Fprintln(w, show.Version(v)) })

@@ -11,7 +11,7 @@ import (
 )
 
 func pinsetCommand(p *program) *cli.Command {
-	return group("pinset", "Publish a namespace's pins for other clusters to follow",
+	return group("pinset", "Share a list of pins for other clusters to follow",
 		pinsetPublishCommand(p), pinsetLsCommand(p), pinsetRekeyCommand(p), pinsetUnpublishCommand(p))
 }
 

@@ -9,7 +9,7 @@ import (
 
 // TestPageCLI checks the cluster-ctl section of docs/reference/cli.md against the command tree.
 func TestPageCLI(t *testing.T) {
-	refdoc.CLI(t, "../docs/reference/cli.md", (&program{}).app(), [][]string{
+	refdoc.CLI(t, "../docs/reference/cli.md", (&program{}).app(), commandGroups, [][]string{
 		{strconv.Itoa(exitOK), "Success."},
 		{strconv.Itoa(exitLocalError), "Invalid arguments, no connection to the peer, or another local error."},
 		{strconv.Itoa(exitPeerError), "The peer returned an error."},

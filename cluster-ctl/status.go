@@ -77,7 +77,7 @@ func (p *program) printStatuses(c *cli.Context, to *show.Screen, query api.Statu
 func recoverCommand(p *program) *cli.Command {
 	return p.withCSV(&cli.Command{
 		Name:      "recover",
-		Usage:     "Retry failed pins now and verify that pinned content is complete",
+		Usage:     "Retry failed pins, and check that content is complete",
 		ArgsUsage: "[CID]",
 		Description: "Failed pins are retried automatically, with backoff. This command retries them immediately: one CID, or all failed " +
 			"pins.\n\nIf the CID is already pinned, its holders check every block and fetch the missing ones.\n\n" +

@@ -29,7 +29,7 @@ const (
 func syncCommand(p *program) *cli.Command {
 	return p.withCSV(&cli.Command{
 		Name:      "sync",
-		Usage:     "Upload what changed in a directory, and replace its previous version",
+		Usage:     "Upload a directory's changes; with --publish, publish a site",
 		ArgsUsage: "PATH",
 		Description: "Pins a directory or file as the newest version of --name, with the CID that 'add -r' gives. It sends only the blocks that " +
 			"the earlier versions lack. Those are unpinned once the new one has enough copies; pins that sync did not make are never changed. " +

@@ -21,10 +21,11 @@ func tokenCommand(p *program) *cli.Command {
 func tokenCreateCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "create",
-		Usage: "Create an API token for the namespace that --namespace names",
+		Usage: "Create an API token",
 		Description: "The token is shown once; the cluster stores only its hash. It works on every peer and every API, as a bearer token " +
 			"(--token) or as the password of any user name.\n\n" +
-			"--namespace and --scope are required. The scopes are: read (content, pins, statuses, usage and the audit log; also " +
+			"An administrator must give --namespace. A customer's new token belongs to the customer's namespace.\n\n" +
+			"--scope is required. The scopes are: read (content, pins, statuses, usage and the audit log; also " +
 			"needed for the --wait of other commands); pin; unpin; purge (empty the trash); add (upload content and pin it); webhook (manage webhooks); " +
 			"name (manage IPNS names); token (manage tokens with no more rights). Tokens of the namespace " +
 			"'default' can also have metrics, node (MFS, keys, IPNS, the swarm) and admin (everything).\n\n" +
@@ -39,7 +40,11 @@ func tokenCreateCommand(p *program) *cli.Command {
 			&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print only the token"},
 		},
 		Action: func(c *cli.Context) error {
-			token, err := parseNewToken(c, p.expiryBase(c))
+			namespace, err := p.newTokenNamespace(c)
+			if err != nil {
+				return err
+			}
+			token, err := parseNewToken(c, namespace, p.expiryBase(c))
 			if err != nil {
 				return err
 			}
@@ -55,11 +60,38 @@ func tokenCreateCommand(p *program) *cli.Command {
 	}
 }
 
+// tokenID returns the ID in the secret of an API token, and false for any other text.
+func tokenID(secret string) (string, bool) {
+	rest, ok := strings.CutPrefix(secret, api.TokenPrefix)
+	if !ok {
+		return "", false
+	}
+	id, _, _ := strings.Cut(rest, "_")
+	return id, true
+}
+
+// newTokenNamespace returns --namespace, or else the namespace of a customer's token. An administrator
+// gets no default, because a forgotten flag would give a customer access to the default namespace.
+func (p *program) newTokenNamespace(c *cli.Context) (string, error) {
+	if name := c.String("namespace"); name != "" || !p.hasAPIToken {
+		return name, nil
+	}
+	for token, err := range p.cluster.Tokens(c.Context, "") { // listing namespaces would need the scope read
+		if err != nil {
+			return "", err
+		}
+		if token.ID == p.apiTokenID && !token.Scopes.Allows(api.ScopeAdmin) {
+			return token.Namespace, nil
+		}
+	}
+	return "", nil
+}
+
 // parseNewToken parses the flags of 'token create'.
-func parseNewToken(c *cli.Context, now time.Time) (token api.Token, err error) {
-	token = api.Token{Namespace: c.String("namespace"), Name: c.String("name")}
+func parseNewToken(c *cli.Context, namespace string, now time.Time) (token api.Token, err error) {
+	token = api.Token{Namespace: namespace, Name: c.String("name")}
 	if token.Namespace == "" {
-		return token, usagef("--namespace is required; name your own namespace, or use '--namespace %s' as an administrator, "+
+		return token, usagef("--namespace is required; name the customer's namespace, or use '--namespace %s' for your own token, "+
 			"or 'cluster-service token create' for a join token", api.DefaultNamespace)
 	}
 	if token.Scopes, err = api.ParseScopes(strings.Join(c.StringSlice("scope"), ",")); err != nil {
@@ -104,8 +136,8 @@ func tokenRevokeCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			if rest, isSecret := strings.CutPrefix(id, api.TokenPrefix); isSecret {
-				id, _, _ = strings.Cut(rest, "_")
+			if inSecret, ok := tokenID(id); ok {
+				id = inSecret
 			}
 			if err := api.ValidateTokenID(id); err != nil {
 				return usagef("%v", err)

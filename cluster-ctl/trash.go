@@ -13,7 +13,7 @@ import (
 )
 
 func trashCommand(p *program) *cli.Command {
-	return group("trash", "List, restore and purge unpinned pins", trashLsCommand(p), trashRestoreCommand(p), trashPurgeCommand(p))
+	return group("trash", "List, restore and purge removed pins", trashLsCommand(p), trashRestoreCommand(p), trashPurgeCommand(p))
 }
 
 const trashArgsHelp = "A CID selects all of its entries, and the requestid of a Pinning Service API request only that one. "

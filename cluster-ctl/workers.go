@@ -12,7 +12,7 @@ import (
 func workersCommand(p *program) *cli.Command {
 	return p.withCSV(&cli.Command{
 		Name:  "workers",
-		Usage: "Show the peers' background workers, with their last success and last error",
+		Usage: "Show the peers' background jobs and their errors",
 		Description: "A worker is failing if its last round failed; it tries again by itself. Its last error stays listed until the peer " +
 			"restarts. Some workers run only when they have work, so an old last success is not a fault.\n\n" +
 			"The command needs the scope admin, and no leader. A peer that does not answer is listed as unknown. " +

@@ -37,8 +37,7 @@ type program struct {
 
 // run executes a command line.
 func (p program) run(ctx context.Context, args []string) error {
-	app := p.app()
-	err := app.RunContext(ctx, cliutil.ReorderArgs(app, args))
+	err := suggestions.Run(ctx, p.app(), args)
 	if errors.Is(err, syscall.EROFS) {
 		return fmt.Errorf("%w; under systemd, list the directory in ReadWritePaths= ('systemctl edit holdfast'); "+
 			"in a container, mount a volume there", err)
@@ -73,6 +72,7 @@ func (p program) app() *cli.App {
 		},
 	}
 	cliutil.Walk(app.Commands, finishCommand)
+	cliutil.GroupHelp(app, commandGroups)
 	cliutil.ExtendDurations(app)
 	cliutil.ShortenUsageErrors(app, fmt.Errorf)
 	return app
@@ -97,7 +97,7 @@ func finishCommand(command *cli.Command) {
 // groupAction is the action of a command that has only subcommands.
 func groupAction(c *cli.Context) error {
 	if c.Args().Present() {
-		return fmt.Errorf("unknown command %q; '%s --help' lists the commands", syntax.Redact(c.Args().First()), c.Command.HelpName)
+		return fmt.Errorf("unknown command %q%s; '%s --help' lists the commands", syntax.Redact(c.Args().First()), suggestions.For(c), c.Command.HelpName)
 	}
 	return cli.ShowSubcommandHelp(c)
 }
@@ -105,7 +105,7 @@ func groupAction(c *cli.Context) error {
 // rootAction runs if no known command was given.
 func (p program) rootAction(c *cli.Context) error {
 	if c.Args().Present() {
-		return fmt.Errorf("unknown command %q; 'cluster-service help' lists them", syntax.Redact(c.Args().First()))
+		return fmt.Errorf("unknown command %q%s; 'cluster-service help' lists the commands", syntax.Redact(c.Args().First()), suggestions.For(c))
 	}
 	return errors.Join(cli.ShowAppHelp(c), errors.New("no command given"))
 }

@@ -38,9 +38,9 @@ func TestWrongCommandLines(t *testing.T) {
 		"--bogus":                 "flag provided but not defined: -bogus; 'cluster-service --help' lists the flags",
 		"token create --ttl 5":    `invalid value "5" for flag -ttl: expected a duration such as 90s or 48h; 'cluster-service token create --help' lists the flags`,
 		"init --private=x":        `invalid boolean value "x" for -private: expected true or false; 'cluster-service init --help' lists the flags`,
-		"state hsah --dir d":      `unknown command "hsah"; 'cluster-service state --help' lists the commands`,
-		"token creat":             `unknown command "creat"; 'cluster-service token --help' lists the commands`,
-		"daemn --dir d --set a=b": `unknown command "daemn"; 'cluster-service help' lists them`,
+		"state hsah --dir d":      `unknown command "hsah"; try 'cluster-service state hash'; 'cluster-service state --help' lists the commands`,
+		"token creat":             `unknown command "creat"; try 'cluster-service token create'; 'cluster-service token --help' lists the commands`,
+		"daemn --dir d --set a=b": `unknown command "daemn"; try 'cluster-service daemon'; 'cluster-service help' lists the commands`,
 		"state --dir d export":    "flag provided but not defined: -dir; 'cluster-service state --help' lists the flags",
 	} {
 		out, err := runWith(t, strings.Fields(line)...)

@@ -27,6 +27,7 @@ func stateCommand(p program) *cli.Command {
 			Usage: "Export the pinset as one JSON object per line",
 			Description: "The export is a consistent snapshot. A file is written atomically, and compressed if its name ends in .gz.\n\n" +
 				"It includes namespaces with their quotas and usage, follows, publications, and the hashes of API tokens.\n\n" +
+				"It has no content. To back up the cluster, use 'cluster-ctl backup schedule set'.\n\n" +
 				"Example:\n  cluster-service state export --out pins.json.gz",
 			Flags: []cli.Flag{dirFlag(), setFlag(),
 				&cli.StringFlag{Name: "out", Aliases: []string{"file", "f"}, Value: "-", Usage: "write to `FILE` (-: standard output)"},

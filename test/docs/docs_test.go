@@ -147,6 +147,8 @@ func startDev(t *testing.T) {
 	}
 	var out bytes.Buffer
 	t.Setenv("PATH", build(t)+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	t.Setenv("CLUSTER_CTL_HOST", "127.0.0.1:9094") // overrides the developer's saved login
+	t.Setenv("CLUSTER_CTL_CLUSTER", "")
 	dev := exec.Command("bash", "-c", "exec "+devCommand)
 	dev.Dir, dev.Stdout, dev.Stderr = root, &out, &out
 	dev.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -71,7 +71,7 @@ func tryOnFollower(t *testing.T, tree, session string) {
 	for _, step := range strings.Split("\n"+session, "\n$ ")[1:] {
 		command, want, _ := strings.Cut(step, "\n")
 		shell := exec.CommandContext(t.Context(), "bash", "-o", "pipefail", "-c", command)
-		shell.Dir, shell.Env = tree, append(os.Environ(), "CLUSTER_CTL_HOST="+follower)
+		shell.Dir, shell.Env = tree, append(os.Environ(), "CLUSTER_CTL_CLUSTER=", "CLUSTER_CTL_HOST="+follower)
 		if got, err := shell.CombinedOutput(); err != nil || strings.TrimSpace(string(got)) != strings.TrimSpace(want) {
 			t.Fatalf("%s: %v\n%s\nwant\n%s", command, err, got, want)
 		}

@@ -10,21 +10,34 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
 
 // CLI checks the section "## NAME" of a page against a program's command tree. exitCodes has
 // one row of code and meaning per exit code.
-func CLI(t testing.TB, path string, app *cli.App, exitCodes [][]string) {
+func CLI(t testing.TB, path string, app *cli.App, groups []cliutil.Group, exitCodes [][]string) {
 	t.Helper()
 	var out strings.Builder
 	heading := "\n## " + app.Name + "\n"
 	fmt.Fprintf(&out, "%s\n%s.\n\n%s", heading, app.Usage, description(app.Description))
-	out.WriteString(Markdown([]string{"command", "purpose"}, commandIndex(app.Name, app.Commands)))
-	fmt.Fprintf(&out, "\n### Exit codes of %s\n\n%s", app.Name, Markdown([]string{"code", "meaning"}, exitCodes))
+	Groups(t, app, groups)
+	if t.Failed() {
+		return
+	}
+	var commands []*cli.Command
+	for _, group := range groups {
+		first := len(commands)
+		for _, name := range group.Commands {
+			commands = append(commands, app.Command(name))
+		}
+		fmt.Fprintln(&out, Markdown([]string{strings.ToLower(group.Title) + " commands", "purpose"}, commandIndex(app.Name, commands[first:])))
+	}
+	fmt.Fprintf(&out, "### Exit codes of %s\n\n%s", app.Name, Markdown([]string{"code", "meaning"}, exitCodes))
 	if flags := flagTable(app.Flags); flags != "" {
 		fmt.Fprintf(&out, "\n### Global flags of %s\n\n%s", app.Name, flags)
 	}
-	writeCommands(&out, app.Name, app.Commands)
+	writeCommands(&out, app.Name, commands)
 
 	// The tests of both programs may update the page at the same time.
 	lock, err := os.Open(path)

@@ -58,7 +58,7 @@ func wrapHelp(help string, width int) string {
 			out.WriteString(strings.TrimRight(line, " ") + "\n")
 		case heading == "DESCRIPTION:":
 			out.WriteString(wrap("", text, len(indent), width))
-		case heading == "COMMANDS:" || strings.HasSuffix(heading, "OPTIONS:"):
+		case strings.HasSuffix(heading, "COMMANDS:") || strings.HasSuffix(heading, "OPTIONS:"):
 			prefix := indent + name + "  "
 			if name[0] == '-' && len(prefix) > column {
 				out.WriteString(indent + name + "\n")
