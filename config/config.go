@@ -86,6 +86,8 @@ type Config struct {
 	IPFSHTTPRetrieval    bool
 	IPFSDNSResolvers     map[string]string // domain to URL
 
+	sourceGateways []string // URLs, which may contain credentials
+
 	ReplicationMin int
 	ReplicationMax int
 	SpreadBy       []string // tag names that define failure domains

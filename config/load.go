@@ -246,7 +246,7 @@ func (e Effective) Lines() []Line {
 				value = "(hidden)"
 			}
 		default:
-			value = s.value(&e.Config)
+			value = s.listed(&e.Config)
 		}
 		lines = append(lines, Line{Key: s.key, Value: value, Source: cmp.Or(e.sources[s.key], "default"), Help: s.help})
 	}

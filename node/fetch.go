@@ -210,6 +210,11 @@ type fetch struct {
 	prefetched  api.Amount // stored by Prefetch since the traversal last ran
 	reached     api.Amount // the totals when the traversal last resumed
 
+	gateways    *peerfetch.GatewayReader
+	onGateway   cid.Cid // the block that a search has just found on a gateway, or cid.Undef
+	askedForDAG bool    // a gateway was asked for the entire DAG
+	bitswapWon  bool    // bitswap has been faster than a gateway
+
 	missing     []cid.Cid          // not requested yet
 	unavailable []cid.Cid          // blocks that none of the cluster members tried could supply
 	pending     map[string]cid.Cid // requested, by multihash
@@ -218,6 +223,8 @@ type fetch struct {
 
 func (f *fetch) run(ctx context.Context) error {
 	defer func() { f.progress(f.totals()) }()
+	f.gateways = f.node.gateways.NewReader(f.mode.MaxDepth() < 0)
+	defer f.gateways.Release()
 	f.pending, f.repeats = map[string]cid.Cid{}, map[string]int{}
 	if err := f.advance(ctx); err != nil || len(f.missing) == 0 {
 		return err
@@ -238,14 +245,17 @@ func (f *fetch) run(ctx context.Context) error {
 		}
 		before, _ := f.walk.Progress()
 		err := f.round(ctx, stalls == 0)
+		after, _ := f.walk.Progress()
 		if err == errNextRound {
+			if after > before {
+				stalls = 0
+			}
 			continue
 		}
 		if !errors.Is(err, errStalled) {
 			return err
 		}
 		stalls, f.stalled = stalls+1, true
-		after, _ := f.walk.Progress()
 		if after > before {
 			stalls = 0
 		}

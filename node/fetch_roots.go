@@ -163,7 +163,7 @@ func (r *rootBatcher) fetch(parent context.Context, n *Node, o *openNode, wants 
 		leave(false)
 		return
 	}
-	timeout := time.NewTimer(rootTimeout)
+	timeout := time.NewTimer(n.rootPatience())
 	defer timeout.Stop()
 	for len(wants) > 0 {
 		select {
@@ -172,7 +172,7 @@ func (r *rootBatcher) fetch(parent context.Context, n *Node, o *openNode, wants 
 				leave(true)
 				return
 			}
-			timeout.Reset(rootTimeout)
+			timeout.Reset(n.rootPatience())
 		case <-timeout.C:
 			leave(false)
 			return

@@ -10,6 +10,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/node/internal/peerfetch"
 )
 
@@ -25,10 +26,13 @@ type memberSearch struct {
 	due     <-chan time.Time
 	result  chan peerfetch.Finding // nil unless a search of the current silence is running
 	running sync.WaitGroup
+
+	gateways gatewaySearch // during the same silence
 }
 
 // postpone starts a new period of silence.
 func (s *memberSearch) postpone() {
+	s.gateways.postpone()
 	if s.enabled {
 		s.due, s.result = time.After(min(memberSearchDelay, s.fetch.node.config.StallTimeout/4)), nil
 	}
@@ -56,7 +60,9 @@ func (f *fetch) useFinding(ctx context.Context, found peerfetch.Finding) error {
 
 // unlessDenied gives the error of a stalled or cancelled fetch the reason unanswered, unless every
 // member has denied having the blocks. GC takes the other reasons as proof of that (INV-LINKED).
+// It also adds what the source gateways answered.
 func (f *fetch) unlessDenied(err error) error {
+	err = sourcegateway.Explain(err, f.gateways.Problems())
 	if f.denied || f.node.members == nil {
 		return err
 	}

@@ -22,8 +22,8 @@ import (
 // memberRetryInterval is how long a fetch uses bitswap before it asks cluster members directly again.
 const memberRetryInterval = time.Minute
 
-// round fetches from cluster members first, then from a holder that is downloading the pin, and then over
-// bitswap. It returns errNextRound if it should be called again.
+// round fetches from cluster members first, then from a holder that is downloading the pin, and then from
+// source gateways or over bitswap. It returns errNextRound if it should be called again.
 func (f *fetch) round(ctx context.Context, first bool) error {
 	f.awaitRoom(ctx)
 	if err := f.fetchFromShards(ctx); err != nil || len(f.missing) == 0 {
@@ -43,6 +43,9 @@ func (f *fetch) round(ctx context.Context, first bool) error {
 	f.node.peers.demand.add(idsOf(f.holders)) // bitswap asks only connected nodes
 	if f.receiver != "" {
 		f.node.peers.demand.add([]peer.ID{f.receiver})
+	}
+	if err := f.fetchFromGateways(ctx); err != nil || len(f.missing) == 0 {
+		return err
 	}
 	sessionCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -86,7 +89,7 @@ func (f *fetch) memberSession(ctx context.Context, source fetcher, stop <-chan s
 //
 //   - nil when nothing is pending, or when rest has reported over fetchWindow unavailable blocks;
 //   - errStalled when no block arrived for StallTimeout;
-//   - errNextRound when again fires, when a search has found a member with the blocks, when
+//   - errNextRound when again fires, when a search has found a member or a gateway with the blocks, when
 //     there was no room for a block, or when the fetch must call awaitPermit.
 func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.Cid, again <-chan struct{}) error {
 	ctx, cancel := context.WithCancel(parent)
@@ -101,6 +104,8 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 	defer requests.running.Wait()
 	search := memberSearch{fetch: f, enabled: rest == nil && again != nil}
 	defer search.running.Wait()
+	search.gateways = gatewaySearch{fetch: f, enabled: rest == nil && f.node.gateways.Any()}
+	defer search.gateways.stop()
 	defer cancel()
 	defer f.requeue()
 	f.reorder = newReorderBuffer(min(maxReorderDelay, f.node.config.StallTimeout/8))
@@ -149,6 +154,10 @@ func (f *fetch) transfer(ctx context.Context, requests *requestGroup, arrivals <
 			if err := f.useFinding(ctx, found); err != nil {
 				return err
 			}
+		case <-search.gateways.due:
+			search.gateways.start(ctx)
+		case f.onGateway = <-search.gateways.found:
+			return errNextRound
 		case unsent := <-rest:
 			f.markUnavailable(unsent)
 		case <-stall.C:

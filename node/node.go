@@ -26,6 +26,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
@@ -68,6 +69,7 @@ type Node struct {
 	fetchBuffer  fetchBuffer
 	members      *peerfetch.Members
 	downloads    *peerfetch.Downloads
+	gateways     *peerfetch.Gateways // set by Run; may be nil
 	limiter      *ratelimit.Limiter
 
 	readAhead readahead.Budget // of the gateway and the RPC commands
@@ -192,6 +194,8 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	defer unlock()
 	defer n.detachCallbacks()
+	n.gateways = peerfetch.NewGateways(sourcegateway.ListOf(ctx), n.logger)
+	defer n.gateways.Close()
 	closing, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(errClosing)
 	o, err := n.recoverAndOpen(ctx, closing)

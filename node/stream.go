@@ -13,11 +13,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// Stream returns a reader of a pin's blocks that stores nothing. It reads from the local store, the members
+// Stream returns a reader of a pin's blocks that stores nothing. It reads from the local store, the members, source gateways
 // and bitswap, obeys FetchRate, and waits for a missing block until the call's context ends. As for Fetch,
 // holders includes the pin's origins. The reader is safe for concurrent use until ctx ends, which it must.
 func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo) contract.Reading {
@@ -28,14 +29,16 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 		}
 	}
 	needed := make(chan struct{})
-	go func() {
-		defer done()
-		n.keepSources(ctx, o, holders, needed)
-	}()
-	remote := peerread.Waiting(n.config.Elsewhere, sync.OnceValue(func() exchange.Fetcher {
+	outside := n.gateways.NewFetcher(sync.OnceValue(func() exchange.Fetcher {
 		close(needed)
 		return peerread.NewBitswapSession(ctx, o.bitswap)
-	}))
+	}), sourcegateway.OrderOf(ctx))
+	go func() {
+		defer done()
+		defer outside.Close()
+		n.keepSources(ctx, o, holders, needed)
+	}()
+	remote := peerread.Waiting(n.config.Elsewhere, func() exchange.Fetcher { return outside })
 	read := peerread.LocalFirst(func(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 		if b, ok := dag.Identity(c); ok {
 			return b, nil
@@ -50,7 +53,12 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 				return
 			}
 			defer done()
-			read(call, wanted)(yield)
+			read(call, wanted)(func(b blocks.Block, err error) bool {
+				if err != nil {
+					err = sourcegateway.Explain(err, outside.Problems())
+				}
+				return yield(b, err)
+			})
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
@@ -292,7 +293,7 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 	defer o.fetch.cancel(nil)
 	err := f.fetchBlocks(fctx, o)
 	if stall := stallError(0); err != nil && errors.As(context.Cause(fctx), &stall) {
-		err = stall.userError(o.fetch.blocks.Load(), err)
+		err = sourcegateway.Explain(stall.userError(o.fetch.blocks.Load(), err), sourcegateway.Problems(err))
 	}
 	outage := f.outage.caused(fctx, err) && o.fetch.blocks.Load() == 0 // if blocks had arrived, this fetch may have caused the outage, so count the attempt
 	cancelled := !f.reconciler.endFetch(o) || ctx.Err() != nil || outage

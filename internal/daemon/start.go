@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/files"
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alertlog"
@@ -84,6 +85,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 func (d *Daemon) startCore(g *worker.Group) error {
 	g.Start("node", func(ctx context.Context) error {
 		ctx = diskformat.With(ctx, d.state)
+		ctx = sourcegateway.WithList(ctx, d.sourceGateways())
 		return d.node.Run(packscrub.WithLink(nodeseam.With(ctx, d.seams.Embedded), &d.scrubLink))
 	})
 	g.Start("log", d.log.Run)

@@ -101,8 +101,23 @@ func (w *Walk) pop() (c cid.Cid, levels uint8) {
 func (w *Walk) Progress() (blocks, bytes uint64) { return w.blocks, w.bytes }
 
 // Next returns the next CID to visit. It reports false if none is pending; Visit may add more.
-func (w *Walk) Next() (cid.Cid, bool) {
-	for len(w.stack) > 0 {
+func (w *Walk) Next() (cid.Cid, bool) { return w.NextSince(0) }
+
+// Mark separates the CIDs that are pending from those that later visits add. It is valid until Next is called.
+func (w *Walk) Mark() int { return len(w.stack) }
+
+// Peek returns up to n of the CIDs that NextSince considers next. Some may have been seen already.
+func (w *Walk) Peek(mark, n int) (next []cid.Cid) {
+	for rest := (Walk{stack: w.stack, levels: w.levels}); len(rest.stack) > mark && len(next) < n; {
+		c, _ := rest.pop()
+		next = append(next, c)
+	}
+	return next
+}
+
+// NextSince is Next for the CIDs that were added after Mark returned mark.
+func (w *Walk) NextSince(mark int) (cid.Cid, bool) {
+	for len(w.stack) > mark {
 		c, levels := w.pop()
 		if w.base != nil && w.base.shared.Has(c) {
 			continue

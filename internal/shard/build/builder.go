@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
@@ -129,7 +130,8 @@ func (b *Builder) reportOf(ctx context.Context, pin api.Pin, holder peer.ID) cop
 func (b *Builder) build(ctx context.Context, pin api.Pin, holders []peer.AddrInfo,
 	progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
-	t := &traversal{pin: pin, index: b.Index, read: b.Stream(ctx, pin, holders), memory: b.Memory, scratch: b.Scratch, progress: progress, more: more}
+	t := &traversal{pin: pin, index: b.Index, memory: b.Memory, scratch: b.Scratch, progress: progress, more: more}
+	t.read = b.Stream(t.order.In(ctx), pin, holders)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer cancel(nil)
@@ -155,7 +157,7 @@ func (b *Builder) build(ctx context.Context, pin api.Pin, holders []peer.AddrInf
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
-		return context.Cause(ctx)
+		return sourcegateway.Explain(context.Cause(ctx), sourcegateway.Problems(t.err))
 	case t.err != nil:
 		return t.err
 	case errors.Is(err, api.ErrNotEnoughPeers) && pin.Sharding.State == api.ShardsBuilding && pin.Sharding.Erasure != "":

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
@@ -37,6 +38,7 @@ type traversal struct {
 	more     func(context.Context) error // called once after the first block; may be nil
 
 	walk     *dag.Walk
+	order    sourcegateway.Order
 	requests []*request
 	batch    int         // blocks in the next request
 	waiting  atomic.Bool // for a block
@@ -104,9 +106,13 @@ func (t *traversal) run(ctx context.Context, emit func(blocks.Block) bool) (err 
 
 // fill starts requests for the pending blocks.
 func (t *traversal) fill(ctx context.Context) error {
-	for len(t.requests) < maxRequests {
+	requests, batch, strict := maxRequests, t.batch, t.order.Strict()
+	if strict {
+		requests, batch = 1, 1
+	}
+	for len(t.requests) < requests {
 		r := &request{sharded: map[cid.Cid]bool{}, got: map[cid.Cid]blocks.Block{}, done: make(chan struct{})}
-		for len(r.cids) < t.batch {
+		for len(r.cids) < batch {
 			c, ok := t.walk.Next()
 			if !ok {
 				break
@@ -117,6 +123,9 @@ func (t *traversal) fill(ctx context.Context) error {
 		}
 		if len(r.cids) == 0 {
 			return nil
+		}
+		if strict {
+			t.order.Expect(t.walk.Peek(0, sourcegateway.Lookahead))
 		}
 		r.memory, t.requests = t.lease(), append(t.requests, r)
 		go func() {

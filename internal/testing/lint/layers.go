@@ -19,6 +19,7 @@ var common = []string{"internal/operation", "internal/shard/defaultcode", "inter
 	"internal/pinset/layout", "internal/observe/alerts", "internal/version/oldtext", "internal/storage/packloss",
 	"internal/storage/gcwatch",
 	"internal/pinset/filename",
+	"internal/content/sourcegateway",
 }
 
 // with returns base and more as a new list.
@@ -187,6 +188,7 @@ var layers = []layer{
 	{pkg: "internal/content/peerread", may: []string{"node/contract", "internal/content/dag"}, why: whySupport},
 	{pkg: "internal/content/readahead", may: []string{"node/contract", "internal/content/dag"}, why: whySupport},
 	{pkg: "internal/version/release", may: []string{"internal/version"}, why: whySupport},
+	{pkg: "internal/content/sourcegateway", why: whySupport},
 	{pkg: "internal/nodeseam", why: whySupport},
 	{pkg: "internal/reserve", why: whySupport},
 	{pkg: "internal/share", why: whySupport},

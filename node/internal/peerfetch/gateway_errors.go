@@ -1,0 +1,94 @@
+package peerfetch
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	// A pause lasts as long as Retry-After says, within these limits.
+	minPause = time.Second
+	maxPause = 24 * time.Hour
+)
+
+// gatewayError says why a request failed. Customers see the text, so it quotes neither the URL, nor an error
+// of net/http, which may contain it, nor anything that the gateway wrote.
+type gatewayError struct {
+	text  string    // follows "source gateway 1"
+	final bool      // asking for the same block again is pointless
+	until time.Time // end of the pause that the gateway asks for, if any
+	retry bool      // repeat the request after the pause
+}
+
+func (e *gatewayError) Error() string { return "the source gateway " + e.text }
+
+var (
+	errWaiting    = &gatewayError{text: "has not answered yet"}
+	errSilent     = &gatewayError{text: "sent nothing for " + gatewayTimeout.String()}
+	errRemoved    = &gatewayError{text: "is no longer listed"}
+	errRedirect   = &gatewayError{text: "redirects to another address, which the operator must list instead", final: true}
+	errWrongData  = &gatewayError{text: "sent data that does not match the CID; it must support ?format=raw", final: true}
+	errLargeBlock = &gatewayError{text: "sent more than 2 MiB for one block; it must support ?format=raw", final: true}
+	errWeakHash   = &gatewayError{text: "was not asked, because the hash in the CID is not secure", final: true}
+	errBadCAR     = &gatewayError{text: "sent an incomplete or invalid CAR"}
+)
+
+// describe converts the error of a request.
+func describe(err error) *gatewayError {
+	if known, ok := errors.AsType[*gatewayError](err); ok {
+		return known
+	}
+	if _, ok := errors.AsType[*net.DNSError](err); ok {
+		return &gatewayError{text: "has a host name that does not resolve"}
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return &gatewayError{text: "has a TLS certificate that this peer does not trust"}
+	}
+	if op, ok := errors.AsType[*net.OpError](err); ok && (op.Op == "dial" || op.Op == "proxyconnect") {
+		return &gatewayError{text: "does not accept connections"}
+	}
+	if errors.Is(err, http.ErrSchemeMismatch) {
+		return &gatewayError{text: "speaks plain HTTP, but is listed with https"}
+	}
+	return &gatewayError{text: "closed the connection or sent an invalid response"}
+}
+
+// refusal converts a response whose status is not 200.
+func refusal(response *http.Response) *gatewayError {
+	code := response.StatusCode
+	e := &gatewayError{text: strings.TrimSpace(fmt.Sprintf("answered %d %s", code, http.StatusText(code)))}
+	if code != http.StatusTooManyRequests && code != http.StatusServiceUnavailable {
+		e.final = code < http.StatusInternalServerError && code != http.StatusRequestTimeout
+		return e
+	}
+	pause, given := retryAfter(response.Header)
+	// A bare 503 may concern only this block, and repeating that request would keep all pins waiting.
+	e.until, e.retry = time.Now().Add(pause), given || code == http.StatusTooManyRequests
+	if given {
+		e.text += " and asks to wait until " + e.until.UTC().Format(time.RFC3339)
+	}
+	return e
+}
+
+// retryAfter reads the header as seconds or as a date. A date is compared with the gateway's own clock.
+func retryAfter(header http.Header) (pause time.Duration, given bool) {
+	text := header.Get("Retry-After")
+	if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds >= 0 {
+		return max(time.Duration(min(seconds, maxPause.Seconds())*float64(time.Second)), minPause), true
+	}
+	until, err := http.ParseTime(text)
+	if err != nil {
+		return minPause, false
+	}
+	now, err := http.ParseTime(header.Get("Date"))
+	if err != nil {
+		now = time.Now()
+	}
+	return min(max(until.Sub(now), minPause), maxPause), true
+}

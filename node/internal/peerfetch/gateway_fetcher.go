@@ -1,0 +1,150 @@
+package peerfetch
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ipfs/boxo/exchange"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+)
+
+const (
+	// BitswapHeadStart is how long connected nodes get to send a pin's first missing block before the gateways are
+	// asked. Once bitswap has delivered, it may be silent for BitswapPatience.
+	BitswapHeadStart = 50 * time.Millisecond
+	BitswapPatience  = 2 * time.Second
+	// ProbeInterval is how often bitswap is asked for the next block while a gateway delivers. If it is faster,
+	// it takes over.
+	ProbeInterval = time.Second
+)
+
+// GatewayFetcher gets the blocks of one recursive pin from bitswap or the gateways, for a caller that stores
+// nothing. It is safe for concurrent use.
+type GatewayFetcher struct {
+	bitswap     func() exchange.Fetcher
+	order       *sourcegateway.Order
+	probes      <-chan time.Time
+	usedBitswap atomic.Bool
+
+	turn   chan struct{} // held while reader is in use
+	reader *GatewayReader
+}
+
+// NewFetcher returns a fetcher, which must be closed. It calls bitswap whenever it needs the session.
+func (g *Gateways) NewFetcher(bitswap func() exchange.Fetcher, order *sourcegateway.Order) *GatewayFetcher {
+	return &GatewayFetcher{bitswap: bitswap, order: order, probes: time.Tick(ProbeInterval),
+		turn: make(chan struct{}, 1), reader: g.NewReader(true)}
+}
+
+// Close ends the use of gateways. The contexts of all requests must end too.
+func (f *GatewayFetcher) Close() {
+	f.turn <- struct{}{}
+	f.reader.Release()
+}
+
+// Problems is GatewayReader.Problems.
+func (f *GatewayFetcher) Problems() string { return f.reader.Problems() }
+
+// GetBlock implements exchange.Fetcher.
+func (f *GatewayFetcher) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	found, err := f.GetBlocks(ctx, []cid.Cid{c})
+	if err != nil {
+		return nil, err
+	}
+	if b, ok := <-found; ok {
+		return b, nil
+	}
+	return nil, context.Canceled
+}
+
+// GetBlocks implements exchange.Fetcher. Like bitswap, it waits for a block that nobody has until ctx ends.
+func (f *GatewayFetcher) GetBlocks(ctx context.Context, wanted []cid.Cid) (<-chan blocks.Block, error) {
+	if !f.reader.singles.all.Any() {
+		return f.bitswap().GetBlocks(ctx, wanted)
+	}
+	out := make(chan blocks.Block)
+	go func() {
+		defer close(out)
+		f.fetch(ctx, slices.Clone(wanted), out)
+	}()
+	return out, nil
+}
+
+// fetch starts with the source that delivered last, and adds the other after a delay.
+func (f *GatewayFetcher) fetch(ctx context.Context, missing []cid.Cid, out chan<- blocks.Block) {
+	var download sync.WaitGroup
+	defer download.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	startBitswap, startGateways := time.After(0), time.After(BitswapHeadStart)
+	if f.order.Strict() {
+		startBitswap, startGateways = f.probes, time.After(0)
+	} else if f.usedBitswap.Load() {
+		startGateways = time.After(BitswapPatience)
+	}
+	var fromBitswap <-chan blocks.Block
+	fromGateways := make(chan blocks.Block)
+	for len(missing) > 0 && ctx.Err() == nil {
+		var b blocks.Block
+		select {
+		case <-startBitswap:
+			startBitswap = nil
+			fromBitswap, _ = f.bitswap().GetBlocks(ctx, slices.Clone(missing)) // after an error, only the gateways remain
+		case <-startGateways:
+			startGateways = nil
+			wanted := slices.Clone(missing)
+			download.Go(func() { f.download(ctx, wanted, fromGateways) })
+		case b = <-fromGateways:
+			f.order.Delivered(true)
+		case b = <-fromBitswap:
+			if b == nil {
+				fromBitswap = nil
+				continue
+			}
+			f.usedBitswap.Store(true)
+			if f.order.Delivered(false); startGateways != nil {
+				startGateways = time.After(BitswapPatience)
+			}
+		case <-ctx.Done():
+		}
+		if b != nil && slices.Contains(missing, b.Cid()) && send(ctx, out, b) {
+			missing = slices.DeleteFunc(missing, b.Cid().Equals)
+		}
+	}
+}
+
+// download asks the gateways until they have sent all blocks or ctx ends.
+func (f *GatewayFetcher) download(ctx context.Context, wanted []cid.Cid, out chan<- blocks.Block) {
+	for pause := backoff.New(minMissBackoff, maxMissBackoff); ; {
+		select {
+		case f.turn <- struct{}{}:
+		case <-ctx.Done():
+			return
+		}
+		queue := slices.Concat(wanted, f.order.Upcoming())
+		wanted = slices.DeleteFunc(wanted, func(c cid.Cid) bool {
+			queue = queue[1:]
+			b := f.reader.Get(ctx, c, func() []cid.Cid { return queue[:min(len(queue), sourcegateway.Lookahead)] })
+			return b != nil && send(ctx, out, b)
+		})
+		if <-f.turn; len(wanted) == 0 || !pause.Wait(ctx) {
+			return
+		}
+	}
+}
+
+func send(ctx context.Context, out chan<- blocks.Block, b blocks.Block) bool {
+	select {
+	case out <- b:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

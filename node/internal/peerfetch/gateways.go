@@ -1,0 +1,202 @@
+package peerfetch
+
+import (
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
+)
+
+const (
+	// requestsPerGateway limits the new requests to one gateway, and separately the single blocks in transit from it.
+	requestsPerGateway = 32
+	// gatewayBackoff is how long a gateway is asked last after another has delivered in its place, and how long it
+	// is asked only for single blocks after maxCARFailures in a row. It is also the interval of warnings.
+	gatewayBackoff = time.Minute
+	maxCARFailures = 3
+)
+
+// Gateways tracks the source gateways of a node across all fetches. It is safe for concurrent use. A nil
+// Gateways has none.
+type Gateways struct {
+	client   *http.Client
+	logger   *slog.Logger
+	decoding sync.Mutex // decoding a large block takes many times its size
+
+	mu     sync.Mutex
+	list   func() sourcegateway.List // nil after Close
+	listed sourcegateway.List
+	all    []*gateway
+}
+
+// gateway is one entry of the list.
+type gateway struct {
+	base    *url.URL // may contain credentials
+	client  *http.Client
+	starts  chan struct{} // semaphore; see awaitTurn
+	bodies  chan struct{} // semaphore for reading single blocks
+	removed atomic.Bool   // from the list
+
+	mu           sync.Mutex
+	pause        *gatewayError // the response with the latest end of a Retry-After, or nil
+	demotedUntil time.Time
+	carFailures  int
+	noCARUntil   time.Time
+	warned       time.Time
+}
+
+// NewGateways returns the gateways that list names at any time, or nil if list is nil.
+func NewGateways(list func() sourcegateway.List, logger *slog.Logger) *Gateways {
+	if list == nil {
+		return nil
+	}
+	transport := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10,
+		MaxIdleConnsPerHost: requestsPerGateway, MaxIdleConns: 4 * requestsPerGateway, IdleConnTimeout: time.Minute,
+		DialContext: (&net.Dialer{Timeout: gatewayTimeout}).DialContext, ForceAttemptHTTP2: true,
+		TLSHandshakeTimeout: gatewayTimeout, HTTP2: &http.HTTP2Config{SendPingTimeout: gatewayTimeout},
+	}
+	return &Gateways{list: list, logger: logger, client: &http.Client{Transport: transport, CheckRedirect: checkRedirect}}
+}
+
+// Close drops the list, which may refer to the entire peer, and the idle connections.
+func (g *Gateways) Close() {
+	if g == nil {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.list = nil
+	g.client.CloseIdleConnections()
+}
+
+// Any reports whether a gateway is listed.
+func (g *Gateways) Any() bool { return len(g.current()) > 0 }
+
+// current returns the gateways in the operator's order. One that stays listed keeps its state.
+func (g *Gateways) current() []*gateway {
+	if g == nil {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.list == nil {
+		return nil
+	}
+	listed := g.list()
+	if slices.Equal(listed, g.listed) {
+		return g.all
+	}
+	before := g.all
+	g.listed, g.all = listed, nil
+	for _, text := range listed {
+		base, err := sourcegateway.Parse(text)
+		if err != nil { // the settings have been validated
+			continue
+		}
+		if i := slices.IndexFunc(before, func(old *gateway) bool { return old.base.String() == base.String() }); i >= 0 {
+			g.all = append(g.all, before[i])
+		} else {
+			g.all = append(g.all, &gateway{base: base, client: g.client,
+				starts: make(chan struct{}, requestsPerGateway), bodies: make(chan struct{}, requestsPerGateway)})
+		}
+	}
+	for _, old := range before {
+		old.removed.Store(!slices.Contains(g.all, old))
+	}
+	return g.all
+}
+
+// ranked returns the gateways in the order in which to ask them.
+func (g *Gateways) ranked() []*gateway {
+	var first, last []*gateway
+	for _, one := range g.current() {
+		if one.demoted() || one.paused() != nil {
+			last = append(last, one)
+		} else {
+			first = append(first, one)
+		}
+	}
+	return append(first, last...)
+}
+
+// warn logs a failure, unless the gateway has had a warning lately.
+func (g *Gateways) warn(one *gateway, failure *gatewayError) {
+	one.mu.Lock()
+	due := time.Since(one.warned) >= gatewayBackoff
+	if due {
+		one.warned = time.Now()
+	}
+	one.mu.Unlock()
+	if due {
+		g.logger.Warn("a request to a source gateway failed", "gateway", slices.Index(g.current(), one)+1,
+			"host", one.base.Host, "problem", failure.text)
+	}
+}
+
+// linksOf returns no links for a block that cannot be decoded. The traversal reports that.
+func (g *Gateways) linksOf(b blocks.Block) []cid.Cid {
+	g.decoding.Lock()
+	defer g.decoding.Unlock()
+	links, _ := dag.Links(b)
+	return links
+}
+
+// paused returns the response whose Retry-After is in force, or nil.
+func (g *gateway) paused() *gatewayError {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.pause == nil || !time.Now().Before(g.pause.until) {
+		return nil
+	}
+	return g.pause
+}
+
+func (g *gateway) pauseFor(response *gatewayError) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.pause == nil || response.until.After(g.pause.until) {
+		g.pause = response
+	}
+}
+
+func (g *gateway) demoted() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return time.Now().Before(g.demotedUntil)
+}
+
+func (g *gateway) setDemoted(demoted bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.demotedUntil = (time.Time{}); demoted {
+		g.demotedUntil = time.Now().Add(gatewayBackoff)
+	}
+}
+
+func (g *gateway) servesCARs() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return !time.Now().Before(g.noCARUntil)
+}
+
+// recordCAR records whether a request for a CAR returned any block.
+func (g *gateway) recordCAR(worked bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.carFailures++; worked {
+		g.carFailures = 0
+	} else if g.carFailures >= maxCARFailures {
+		g.noCARUntil = time.Now().Add(gatewayBackoff)
+	}
+}

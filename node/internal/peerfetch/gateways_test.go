@@ -1,0 +1,358 @@
+package peerfetch
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ipfs/boxo/exchange"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+	car "github.com/ipld/go-car/v2"
+	"github.com/ipld/go-car/v2/storage"
+
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
+)
+
+// gatewayRig serves a tree of 85 blocks without sockets. The host "good" is a correct gateway, and fault
+// answers for every other.
+type gatewayRig struct {
+	*Gateways
+	t        testing.TB
+	root     cid.Cid
+	nodes    map[cid.Cid]ipld.Node
+	urls     sourcegateway.List
+	fault    gatewayFault
+	log      bytes.Buffer
+	requests atomic.Int64
+}
+
+// gatewayFault changes a correct response.
+type gatewayFault func(*gatewayRig, *http.Request, *http.Response) error
+
+const treeBlocks = 1 + 4 + 16 + 64
+
+func newGatewayRig(t testing.TB, fault gatewayFault, hosts ...string) *gatewayRig {
+	r := &gatewayRig{t: t, nodes: map[cid.Cid]ipld.Node{}, fault: fault}
+	for _, host := range hosts {
+		r.urls = append(r.urls, "https://me:SECRET@"+host+"?token=SECRET")
+	}
+	r.Gateways = NewGateways(func() sourcegateway.List { return r.urls }, slog.New(slog.NewTextHandler(&r.log, nil)))
+	r.client.Transport, r.root = r, r.grow(3).Cid()
+	return r
+}
+
+func (r *gatewayRig) check(err error) {
+	if err != nil {
+		r.t.Error(err)
+	}
+}
+
+func (r *gatewayRig) grow(levels int) (node ipld.Node) {
+	node = merkledag.NewRawNode(fmt.Appendf(nil, "%1000d", len(r.nodes)))
+	if levels > 0 {
+		inner := new(merkledag.ProtoNode)
+		for range 4 {
+			r.check(inner.AddNodeLink("", r.grow(levels-1)))
+		}
+		node = inner
+	}
+	r.nodes[node.Cid()] = node
+	return node
+}
+
+func (r *gatewayRig) below(c cid.Cid) []blocks.Block {
+	all := []blocks.Block{r.nodes[c]}
+	for _, link := range r.nodes[c].Links() {
+		all = append(all, r.below(link.Cid)...)
+	}
+	return all
+}
+
+func (r *gatewayRig) encode(all []blocks.Block) []byte {
+	var out bytes.Buffer
+	writer, err := storage.NewWritable(&out, []cid.Cid{r.root}, car.WriteAsCarV1(true), car.AllowDuplicatePuts(true))
+	r.check(err)
+	for _, b := range all {
+		r.check(writer.Put(context.Background(), b.Cid().KeyString(), b.RawData()))
+	}
+	return out.Bytes()
+}
+
+func bodyOf(data []byte) io.ReadCloser { return io.NopCloser(bytes.NewReader(data)) }
+func wantsCAR(q *http.Request) bool    { return q.URL.Query().Get("format") == formatCAR }
+
+func (r *gatewayRig) cidOf(q *http.Request) cid.Cid {
+	if c, err := cid.Decode(path.Base(q.URL.Path)); err == nil {
+		return c
+	}
+	return r.root
+}
+
+func (r *gatewayRig) RoundTrip(q *http.Request) (*http.Response, error) {
+	r.requests.Add(1)
+	if _, password, _ := q.BasicAuth(); password != "SECRET" || q.URL.Query().Get("token") != "SECRET" {
+		r.t.Errorf("no credentials for %s", q.URL)
+	}
+	a := &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, ContentLength: -1, Body: bodyOf(r.nodes[r.cidOf(q)].RawData())}
+	if wantsCAR(q) {
+		a.Body = bodyOf(r.encode(r.below(r.cidOf(q))))
+	}
+	if q.URL.Host != "good" {
+		if err := r.fault(r, q, a); err != nil {
+			return nil, err
+		}
+	}
+	return a, nil
+}
+
+func noUpcoming() []cid.Cid { return nil }
+
+// readAll requires the entire tree.
+func (r *gatewayRig) readAll() {
+	reader := r.NewReader(true)
+	defer reader.Release()
+	walk, err := dag.NewWalk(r.root, -1)
+	r.check(err)
+	for c, ok := walk.Next(); ok; c, ok = walk.Next() {
+		b := reader.Get(r.t.Context(), c, func() []cid.Cid { return walk.Peek(0, sourcegateway.Lookahead) })
+		if b == nil || b.Cid() != c || !bytes.Equal(b.RawData(), r.nodes[c].RawData()) {
+			r.t.Errorf("got %v for %s: %s", b, c, reader.Problems())
+			return
+		}
+		r.check(walk.Visit(b))
+	}
+}
+
+func onCARs(fault gatewayFault) gatewayFault {
+	return func(r *gatewayRig, q *http.Request, a *http.Response) error {
+		if wantsCAR(q) {
+			return fault(r, q, a)
+		}
+		return nil
+	}
+}
+
+func editedCAR(edit func([]blocks.Block) []blocks.Block) gatewayFault {
+	return onCARs(func(r *gatewayRig, q *http.Request, a *http.Response) error {
+		a.Body = bodyOf(r.encode(edit(r.below(r.cidOf(q)))))
+		return nil
+	})
+}
+
+func answering(status int, header http.Header, body []byte) gatewayFault {
+	return func(_ *gatewayRig, _ *http.Request, a *http.Response) error {
+		a.StatusCode, a.Header, a.Body = status, header, bodyOf(body)
+		return nil
+	}
+}
+
+func stallingBody(_ *gatewayRig, q *http.Request, a *http.Response) error {
+	rest, end := io.Pipe()
+	context.AfterFunc(q.Context(), func() { end.CloseWithError(context.Canceled) })
+	a.Body = io.NopCloser(io.MultiReader(io.LimitReader(a.Body, 100), rest))
+	return nil
+}
+
+func TestGatewayCARs(t *testing.T) {
+	foreign := blocks.Block(merkledag.NewRawNode(make([]byte, 1<<20)))
+	for name, test := range map[string]struct {
+		fault    gatewayFault
+		requests int64 // at most
+	}{
+		"correct":       {editedCAR(slices.Clone), 2},
+		"foreign block": {editedCAR(func(all []blocks.Block) []blocks.Block { return slices.Insert(all, 2, foreign) }), 2},
+		"only foreign":  {editedCAR(func([]blocks.Block) []blocks.Block { return slices.Repeat([]blocks.Block{foreign}, 6) }), treeBlocks + 3},
+		"reversed":      {editedCAR(func(all []blocks.Block) []blocks.Block { slices.Reverse(all); return all }), treeBlocks + 1},
+		"unsupported":   {onCARs(answering(http.StatusNotAcceptable, nil, nil)), treeBlocks + maxCARFailures},
+		"stalling":      {onCARs(stallingBody), treeBlocks + maxCARFailures},
+		"cut": {onCARs(func(_ *gatewayRig, _ *http.Request, a *http.Response) error {
+			a.Body = io.NopCloser(io.LimitReader(a.Body, 30_000))
+			return nil
+		}), 12},
+		"forged": {editedCAR(func(all []blocks.Block) []blocks.Block {
+			all[len(all)-1], _ = blocks.NewBlockWithCid([]byte("forged"), all[len(all)-1].Cid())
+			return all
+		}), 3},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newGatewayRig(t, test.fault, "odd")
+			if r.readAll(); r.requests.Load() > test.requests || t.Failed() {
+				t.Errorf("%s: %d requests, want at most %d", name, r.requests.Load(), test.requests)
+			}
+		})
+	}
+}
+
+// A failing gateway is explained without its credentials, and delays the next one only once.
+func TestFailingGateways(t *testing.T) {
+	for want, fault := range map[string]gatewayFault{
+		"does not accept connections": func(_ *gatewayRig, q *http.Request, _ *http.Response) error {
+			return &net.OpError{Op: "dial", Err: errors.New(q.URL.String())}
+		},
+		"sent nothing for": func(_ *gatewayRig, q *http.Request, _ *http.Response) error {
+			<-q.Context().Done()
+			return q.Context().Err()
+		},
+		"sent nothing for 15s":          stallingBody,
+		"answered 401 Unauthorized":     answering(401, nil, []byte("SECRET")),
+		"answered 503":                  answering(503, nil, nil),
+		"sent data that does not match": answering(200, nil, []byte("<html>")),
+		"sent more than 2 MiB":          answering(200, nil, make([]byte, MaxGatewayBlock+1)),
+		"answered 429 Too Many Requests and asks to wait until 2000-01-01T01:00:00Z": answering(429, http.Header{"Retry-After": {"3600"}}, nil),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newGatewayRig(t, fault, "odd")
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			defer cancel()
+			reader := r.NewReader(true)
+			found := reader.Find(ctx, []cid.Cid{r.root})
+			reader.Release()
+			if got := reader.Problems(); found.Defined() || !strings.HasPrefix(got, "source gateway 1 "+want) ||
+				strings.Contains(got+r.log.String(), "SECRET") || r.requests.Load() > 5 {
+				t.Errorf("%s: %q after %d requests; log: %s", want, got, r.requests.Load(), &r.log)
+			}
+			r, began := newGatewayRig(t, fault, "odd", "good"), time.Now()
+			r.readAll()
+			if r.readAll(); time.Since(began) > hedgeDelay {
+				t.Errorf("%s: two pins took %s", want, time.Since(began))
+			}
+		})
+	}
+}
+
+func TestNextGatewayTakesOverACAR(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		if newGatewayRig(t, onCARs(stallingBody), "odd", "good").readAll(); time.Since(began) != hedgeDelay {
+			t.Errorf("took %s", time.Since(began))
+		}
+	})
+}
+
+func TestRetryAfterHoldsAllPins(t *testing.T) {
+	for _, status := range []int{429, 503} {
+		for _, header := range []http.Header{
+			{"Retry-After": {"90"}},
+			{"Retry-After": {"Sat, 01 Jan 2000 00:01:30 GMT"}},
+			{"Retry-After": {"Sun, 02 Jan 2000 00:01:30 GMT"}, "Date": {"Sun, 02 Jan 2000 00:00:00 GMT"}},
+		} {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				r := newGatewayRig(t, func(r *gatewayRig, _ *http.Request, a *http.Response) error {
+					if r.requests.Load() == 1 {
+						a.StatusCode, a.Header = status, header
+					} else if time.Since(began) != 90*time.Second {
+						t.Errorf("%d %v: a request after %s", status, header, time.Since(began))
+					}
+					return nil
+				}, "odd")
+				var pins sync.WaitGroup
+				pins.Go(r.readAll)
+				synctest.Wait()
+				pins.Go(r.readAll)
+				pins.Wait()
+			})
+		}
+	}
+}
+
+func TestGatewayRedirects(t *testing.T) {
+	for to, followed := range map[string]bool{
+		"/ipfs/CID/": true, "https://CID.ipfs.odd/": true,
+		"/admin": false, "/ipfs/CID/../../admin": false, "/ipfs/bafkqaaa": false, "https://CID.ipfs.odd/admin": false,
+		"http://odd/ipfs/CID": false, "https://odd:5001/ipfs/CID": false, "https://other/ipfs/CID": false, "https://CID.ipfs.odd.other/": false,
+	} {
+		r := newGatewayRig(t, func(r *gatewayRig, _ *http.Request, a *http.Response) error {
+			if r.requests.Load() == 1 {
+				a.StatusCode = http.StatusFound
+				a.Header.Set("Location", strings.ReplaceAll(to, "CID", cid.NewCidV1(cid.DagProtobuf, r.root.Hash()).String()))
+			}
+			return nil
+		}, "odd")
+		_, err := r.current()[0].block(t.Context(), r.root)
+		if followed && err != nil || !followed && (describe(err) != errRedirect || r.requests.Load() != 1) {
+			t.Errorf("%s: %v after %d requests", to, err, r.requests.Load())
+		}
+	}
+}
+
+func TestRemovedGatewayEndsItsCAR(t *testing.T) {
+	r := newGatewayRig(t, nil, "good")
+	reader, listed := r.NewReader(true), r.urls
+	defer reader.Release()
+	for i, urls := range []sourcegateway.List{listed, listed, nil, listed} {
+		r.urls = urls
+		if b := reader.Get(t.Context(), r.below(r.root)[i].Cid(), noUpcoming); (b != nil) != (urls != nil) {
+			t.Errorf("block %d with the gateways %v: %v", i, urls, b)
+		}
+	}
+}
+
+// bitswapOf has all blocks of a rig except the root.
+type bitswapOf struct {
+	exchange.Fetcher
+	rig *gatewayRig
+}
+
+func (b bitswapOf) GetBlocks(_ context.Context, wanted []cid.Cid) (<-chan blocks.Block, error) {
+	out := make(chan blocks.Block, len(wanted))
+	for _, c := range wanted {
+		if c != b.rig.root {
+			out <- b.rig.nodes[c]
+		}
+	}
+	return out, nil
+}
+
+func TestBitswapTakesOverAStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, began := newGatewayRig(t, onCARs(stallingBody), "odd"), time.Now()
+		var order sourcegateway.Order
+		fetcher := r.NewFetcher(func() exchange.Fetcher { return bitswapOf{rig: r} }, &order)
+		defer fetcher.Close()
+		for i, b := range r.below(r.root) {
+			if _, err := fetcher.GetBlock(t.Context(), b.Cid()); err != nil || order.Strict() != (i == 0) {
+				t.Fatalf("block %d: strict: %t, %v", i, order.Strict(), err)
+			}
+		}
+		if time.Since(began) != ProbeInterval {
+			t.Errorf("took %s", time.Since(began))
+		}
+	})
+}
+
+// No CAR keeps a reader from returning the right blocks.
+func FuzzGatewayCAR(f *testing.F) {
+	r := newGatewayRig(f, nil)
+	f.Add(r.encode(r.below(r.root)[:5]))
+	f.Add([]byte("\xff\xff\xff\xff\x0f"))
+	f.Fuzz(func(t *testing.T, data []byte) { newGatewayRig(t, onCARs(answering(200, nil, data)), "odd").readAll() })
+}
+
+func FuzzRetryAfter(f *testing.F) {
+	for _, text := range []string{"0", "-1", "NaN", "Inf", "99999999999999999999", "Fri, 31 Dec 9999 23:59:59 GMT"} {
+		f.Add(text, "")
+	}
+	f.Fuzz(func(t *testing.T, text, date string) {
+		if pause, _ := retryAfter(http.Header{"Retry-After": {text}, "Date": {date}}); pause < minPause || pause > maxPause {
+			t.Error(pause)
+		}
+	})
+}
