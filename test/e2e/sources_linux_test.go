@@ -87,7 +87,7 @@ func TestMoveInFromAGateway(t *testing.T) {
 	}
 
 	// A limited depth needs single blocks, which exceed the gateway's rate.
-	d.Bob.Shell("cluster-ctl pin add --wait --max-depth 2 " + addToSource(t, source, 3, 25, 100))
+	d.Admin.Shell("cluster-ctl pin add --wait --max-depth 2 " + addToSource(t, source, 3, 25, 100))
 	if !strings.Contains(source.Requests(), " 429 ") {
 		t.Error("no request was throttled")
 	}

@@ -99,7 +99,7 @@ func bodyOf(data []byte) io.ReadCloser { return io.NopCloser(bytes.NewReader(dat
 func wantsCAR(q *http.Request) bool    { return q.URL.Query().Get("format") == formatCAR }
 
 func (r *gatewayRig) cidOf(q *http.Request) cid.Cid {
-	if c, err := cid.Decode(path.Base(q.URL.Path)); err == nil {
+	if c, err := cid.Decode(path.Base(q.URL.Path)); err == nil && r.nodes[c] != nil {
 		return c
 	}
 	return r.root
