@@ -13,7 +13,8 @@ if [ "${1:-}" != --isolated ]; then
 	exec unshare --net --map-root-user sh -c 'ip link set lo up && exec "$0" --isolated' "$here/run.sh"
 fi
 
-unset CLUSTER_CTL_HOST CLUSTER_URL CLUSTER_TOKEN
+unset CLUSTER_CTL_CLUSTER CLUSTER_URL CLUSTER_TOKEN
+export CLUSTER_CTL_HOST=127.0.0.1:9094 # not the cluster of a saved login
 work=$(mktemp -d)
 cluster-service dev --json >"$work/ready" &
 dev=$!

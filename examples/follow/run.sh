@@ -2,6 +2,7 @@
 # Publishes two versions of a file under an IPNS key, and lets the cluster follow the name.
 set -eu
 PATH=$(cd "$(dirname "$0")/../.." && pwd)/bin:$PATH
+export CLUSTER_CTL_HOST="${CLUSTER_CTL_HOST:-127.0.0.1:9094}" # not the cluster of a saved login
 key=follow-example-$$
 kubo() { command=$1; shift; curl -fsS -X POST "$@" ${CLUSTER_TOKEN:+--oauth2-bearer "$CLUSTER_TOKEN"} "${PROXY_URL:-http://127.0.0.1:9095}/api/v0/$command"; }
 

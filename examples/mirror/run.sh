@@ -2,6 +2,7 @@
 # Publishes a namespace's pinset and follows it with a disk budget. Needs 'cluster-service dev'.
 set -eu
 PATH=$(cd "$(dirname "$0")/../.." && pwd)/bin:$PATH
+export CLUSTER_CTL_HOST="${CLUSTER_CTL_HOST:-127.0.0.1:9094}" # not the cluster of a saved login
 
 origin=origin-$$ mirror=mirror-$$ work=$(mktemp -d)
 cleanup() {

@@ -3,6 +3,7 @@
 set -eu
 here=$(dirname "$0")
 PATH=$(cd "$here/../.." && pwd)/bin:$PATH
+export CLUSTER_CTL_HOST="${CLUSTER_CTL_HOST:-127.0.0.1:9094}" # not the cluster of a saved login
 read -r address third fifth unauthorised <"$here/notes.txt"
 
 namespace=orbitdb-example-$$

@@ -2,6 +2,7 @@
 # Publishes two versions of a program, then downloads and verifies the latest.
 set -eu
 PATH=$(cd "$(dirname "$0")/../.." && pwd)/bin:$PATH
+export CLUSTER_CTL_HOST="${CLUSTER_CTL_HOST:-127.0.0.1:9094}" # not the cluster of a saved login
 export CLUSTER_DIST_SITE=example-$$
 work=$(mktemp -d)
 cleanup() {

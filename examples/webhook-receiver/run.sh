@@ -4,6 +4,7 @@ set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
 PATH=$here/../../bin:$PATH
+export CLUSTER_CTL_HOST="${CLUSTER_CTL_HOST:-127.0.0.1:9094}" # not the cluster of a saved login
 export CLUSTER_NAMESPACE=webhooks-$$
 address=${RECEIVER_IP:-127.0.0.1}:8001 work=$(mktemp -d) receiver=''
 cleanup() {

@@ -4,6 +4,7 @@ set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
 PATH=$here/../../bin:$PATH
+export CLUSTER_CTL_HOST="${CLUSTER_CTL_HOST:-127.0.0.1:9094}" # not the cluster of a saved login
 site=website-$$ work=$(mktemp -d)
 cleanup() {
 	cluster-ctl namespace rm "$site" --force --yes >/dev/null || true
