@@ -74,7 +74,7 @@ func (p *program) login(c *cli.Context) error {
 
 // warnOfOverrides names the variables that keep later commands from using the current login.
 func (p *program) warnOfOverrides() {
-	for _, name := range []string{"CLUSTER_CTL_HOST", "CLUSTER_CTL_CLUSTER", "CLUSTER_TOKEN", "CLUSTER_CREDENTIALS", "CLUSTER_CREDENTIALS_FILE"} {
+	for _, name := range append([]string{"CLUSTER_CTL_HOST", "CLUSTER_CTL_CLUSTER"}, credentialVariables...) {
 		if os.Getenv(name) != "" && (!p.JSON || p.Terminal) {
 			p.Notef("warning: %s overrides the current login; unset it", name)
 		}

@@ -12,6 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/internal/logins"
 )
 
+var credentialVariables = []string{"CLUSTER_TOKEN", "CLUSTER_CREDENTIALS", "CLUSTER_CREDENTIALS_FILE"}
+
 // applyLogin sets the global flags that the user has not set from the selected login, if there is one.
 func (p *program) applyLogin(c *cli.Context) error {
 	named := p.namesCluster(c)
@@ -29,6 +31,9 @@ func (p *program) applyLogin(c *cli.Context) error {
 	login, err := findLogin(file, name)
 	if err != nil {
 		return err
+	}
+	if variable := otherCredentials(login); variable != "" && !named {
+		return usagef("%s may belong to another cluster than the current login, %s; unset it, or choose a cluster with '--cluster %[2]s' or --host", variable, name)
 	}
 	saved := splitHosts(login.Host)
 	if c.IsSet("host") && slices.ContainsFunc(splitHosts(c.String("host")), func(host string) bool { return !slices.Contains(saved, host) }) {
@@ -81,6 +86,17 @@ func (p *program) onCommandLine(flags ...string) bool {
 // that lacks its token must not act with the user's own rights.
 func hasCredentials(c *cli.Context) bool {
 	return c.IsSet("token") || c.IsSet("basic-auth") || c.IsSet("cert") || os.Getenv("CLUSTER_CREDENTIALS_FILE") != ""
+}
+
+// otherCredentials returns a variable with credentials other than those of login, or "". They were
+// probably set for the peer on this machine, and a later login must not send them elsewhere.
+func otherCredentials(login logins.Login) string {
+	for _, variable := range credentialVariables {
+		if value := os.Getenv(variable); value != "" && value != login.Token && value != login.BasicAuth {
+			return variable
+		}
+	}
+	return ""
 }
 
 func findLogin(file logins.File, name string) (logins.Login, error) {

@@ -121,6 +121,33 @@ func TestLoginPrecedence(t *testing.T) {
 	}
 }
 
+func TestLoginDoesNotSendAnotherClustersCredentials(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "users")
+	if err := os.WriteFile(file, []byte("root:local"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, v := range []struct{ name, value, sent string }{
+		{"CLUSTER_TOKEN", "local", "local"}, {"CLUSTER_CREDENTIALS", "root:local", "root:local"}, {"CLUSTER_CREDENTIALS_FILE", file, "root:local"},
+	} {
+		t.Run(v.name, func(t *testing.T) {
+			l := newLoginTest(t)
+			a := l.server("a", (*httptest.Server).Start).URL
+			t.Setenv(v.name, v.value)
+			l.run("login a --host "+a, "", 0, "a/")
+			l.run("login a --basic-auth ann:s3cr3t --host "+a, "", 0, "a/ann:s3cr3t")
+			l.run("login a --host "+a, "s3cr3t", 0, "a/s3cr3t")
+			if out := l.run("version", "", 1, ""); !strings.Contains(out, v.name) || !strings.Contains(out, "'--cluster a'") {
+				t.Errorf("no cause or remedy: %s", out)
+			}
+			l.run("version --cluster a", "", 0, "a/"+v.sent)
+			os.Unsetenv(v.name)
+			l.run("version", "", 0, "a/s3cr3t")
+			t.Setenv("CLUSTER_TOKEN", "s3cr3t")
+			l.run("version", "", 0, "a/s3cr3t")
+		})
+	}
+}
+
 func TestLoginWithBadInputChangesNothing(t *testing.T) {
 	l := newLoginTest(t)
 	a := l.server("a", (*httptest.Server).Start).URL

@@ -70,13 +70,20 @@ func loginFromFlags(c *cli.Context) (login logins.Login, err error) {
 	return login, nil
 }
 
-// askForCredentials reads the password of --user, or a token if no credentials are given, and makes
-// the client use it.
+// askForCredentials reads the password of --user, or a token if no flag gives credentials, and makes
+// the client use it. Credentials in the environment are ignored: they may be another cluster's or user's.
 func (p *program) askForCredentials(c *cli.Context) error {
+	for _, flag := range []string{"token", "basic-auth"} {
+		if !p.onCommandLine(flag) {
+			if err := c.Set(flag, ""); err != nil {
+				return err
+			}
+		}
+	}
 	user, prompt := c.String("user"), "Token (empty for none; for a password, use --user): "
 	switch {
-	case !c.IsSet("user") && hasCredentials(c):
-		return nil
+	case !c.IsSet("user") && p.onCommandLine("token", "basic-auth", "cert"):
+		return p.connect(c)
 	case !c.IsSet("user"):
 	case user == "" || strings.Contains(user, ":") || p.onCommandLine("token", "basic-auth"):
 		return usagef("--user takes only a user name, and cannot be used with --token or --basic-auth")
@@ -93,7 +100,7 @@ func (p *program) askForCredentials(c *cli.Context) error {
 	case secret == "":
 		err = usagef("the password is empty")
 	default:
-		err = errors.Join(c.Set("token", ""), c.Set("basic-auth", user+":"+secret))
+		err = c.Set("basic-auth", user+":"+secret)
 	}
 	if err != nil {
 		return err
