@@ -13,5 +13,6 @@ func (d *Daemon) mirrorDeps() mirror.Deps {
 // each have their own.
 func (d *Daemon) publisher() *mirror.Publisher {
 	names, _ := d.node.(mirror.Names)
-	return mirror.NewPublisher(d.mirrorDeps(), d.ownedNames().ManagedBy(mirror.Manager), names, d.secrets.First)
+	first := func() []byte { return d.secrets.First() } // d.secrets may not be set yet
+	return mirror.NewPublisher(d.mirrorDeps(), d.ownedNames().ManagedBy(mirror.Manager), names, first)
 }
