@@ -115,6 +115,37 @@ func TestListenerWithOneKeyGreetsFirst(t *testing.T) {
 	}
 }
 
+// A listener with several keys waits for each dialer's greeting.
+func TestSilentDialerDelaysNobody(t *testing.T) {
+	current := newSecret()
+	h := openKeyed(t, newSecret(), current)
+	slow, err := manet.Dial(h.Addrs()[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer slow.Close()
+	if !reaches(t, openHost(t, current), h) {
+		t.Error("another dialer is refused")
+	}
+	protected, _ := pnet.NewProtectedConn(current, slow)
+	for part := range slices.Chunk([]byte(greeting), 1) {
+		_, _ = protected.Write(part) // the read fails too
+	}
+	answer := make([]byte, len(greeting))
+	if _, err := io.ReadFull(protected, answer); err != nil || string(answer) != greeting {
+		t.Errorf("the slow dialer received %q, %v", answer, err)
+	}
+}
+
+// After the handshake, data must not pay for the conversion between keys.
+func TestTLSBypassesKeyedConn(t *testing.T) {
+	raw := new(struct{ manet.Conn })
+	protected, _ := pnet.NewProtectedConn(newSecret(), &keyedConn{Conn: raw})
+	if bare := unwrapPSK(protected); bare != net.Conn(raw) {
+		t.Errorf("TLS would continue on %T", bare)
+	}
+}
+
 // buffered is a connection that reads what was written to it.
 type buffered struct {
 	net.Conn
