@@ -26,7 +26,7 @@ func (d *Daemon) openSecrets() []operation.Binding {
 		d.logger.Info("the cluster secret was replaced")
 	}}
 	return join.Rotator{Secrets: d.secrets, Cluster: d.cluster, Barrier: d.awaitWrites, Members: d.state.Members, View: d.monitor.Lookup,
-		Wall: d.now, Deployment: d.opts.Deployment != nil, DerivedKeys: d.derivedKeys}.Bindings()
+		Receivers: d.members, Wall: d.now, Deployment: d.opts.Deployment != nil, DerivedKeys: d.derivedKeys}.Bindings()
 }
 
 // awaitWrites is barrier without a log entry, so that requests of non-members cannot fill the log.

@@ -27,6 +27,7 @@ type Rotator struct {
 	Cluster    Credentials
 	Barrier    func(context.Context) error
 	Members    func() ([]api.Member, error)
+	Receivers  func() []peer.ID // the peers in the Raft configuration
 	View       func(peer.ID) (api.PeerView, bool)
 	Wall       func() time.Time
 	Deployment bool // this peer was started with CLUSTER_SECRET
@@ -80,6 +81,9 @@ func (r Rotator) rotate(ctx context.Context, given, request string) error {
 	case len(keys) > maxRotations:
 		return api.Errorf(api.CodeTooLarge, "the secret has been replaced %d times, which is the limit; move the pinset to a new cluster", maxRotations)
 	}
+	if err := r.checkReceivers(); err != nil {
+		return err
+	}
 	entry.Value = rotation{At: r.Wall().UTC().Truncate(time.Second), Request: []byte(request)}
 	if given != "" {
 		hash := sha256.Sum256([]byte(next.credential()))
@@ -90,6 +94,23 @@ func (r Rotator) rotate(ctx context.Context, given, request string) error {
 		entry.Value.Credential = hash[:]
 	}
 	return r.Secrets.store().PutSecret(ctx, entry, append(slices.Concat(keys...), next.swarmKey()...))
+}
+
+// checkReceivers fails while a removal is unfinished: the peer has left the member list, but still receives
+// the log. A join changes the member list first, so that is read last.
+func (r Rotator) checkReceivers() error {
+	receivers := r.Receivers()
+	members, err := r.Members()
+	if err != nil {
+		return err
+	}
+	for _, id := range receivers {
+		if !slices.ContainsFunc(members, func(m api.Member) bool { return m.ID == id }) {
+			return api.Errorf(api.CodeConflict, "the removal of %s is unfinished, so it would receive the new secret; "+
+				"run 'cluster-ctl peers rm %[1]s' first", id)
+		}
+	}
+	return nil
 }
 
 func (r Rotator) status(ctx context.Context) (status api.SecretStatus, err error) {

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
@@ -31,7 +33,9 @@ func secretsOf(table records.Table, dir string, secret Secret) *Secrets {
 
 func newRotator(t *testing.T, first Secret) Rotator {
 	log := recordtest.NewLog(t)
-	return Rotator{Secrets: secretsOf(log.Table(), t.TempDir(), first), Cluster: new(registered), Barrier: log.Barrier, Wall: time.Now}
+	return Rotator{Secrets: secretsOf(log.Table(), t.TempDir(), first), Cluster: new(registered), Barrier: log.Barrier, Wall: time.Now,
+		Members:   func() ([]api.Member, error) { return []api.Member{{ID: "leader"}, {ID: "joining"}}, nil },
+		Receivers: func() []peer.ID { return []peer.ID{"leader"} }}
 }
 
 func mustRotate(t *testing.T, r Rotator, given string) {
@@ -66,6 +70,16 @@ func TestRotationRequests(t *testing.T) {
 		if credentials := len(*r.Cluster.(*registered)); api.CodeOf(err) != step.code || len(keys) != step.keys || credentials != step.credentials {
 			t.Errorf("%s: %v, with %d keys and %d credentials", step.name, err, len(keys), credentials)
 		}
+	}
+}
+
+func TestUnfinishedRemovalPreventsRotation(t *testing.T) {
+	r := newRotator(t, Secret{1})
+	r.Receivers = func() []peer.ID { return []peer.ID{"leader", "removed"} }
+	err := r.rotate(t.Context(), Secret{2}.String(), "")
+	_, keys, _ := r.Secrets.latest()
+	if credentials := len(*r.Cluster.(*registered)); api.CodeOf(err) != api.CodeConflict || len(keys) != 1 || credentials != 0 {
+		t.Errorf("%v, with %d keys and %d credentials", err, len(keys), credentials)
 	}
 }
 
