@@ -118,6 +118,8 @@ const (
 
 	AlertSettingsDiffer = "settings_differ" // peers have different values of the setting in the subject
 
+	AlertPasswordsDiffer = "passwords_differ" // peers accept different passwords
+
 	AlertConnections  = "connections" // an HTTP API has reached its connection limit
 	AlertCertificate  = "certificate" // the TLS certificate expires soon, or its new files are unusable
 	AlertSettings     = "settings"    // the settings could not be reloaded

@@ -148,6 +148,7 @@ func (p *program) commands() []*cli.Command {
 		followCommand(p),
 		distCommand(p),
 		namespaceCommand(p),
+		configCommand(p),
 		tokenCommand(p),
 		denyCommand(p),
 		orbitDBCommand(p),

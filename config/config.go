@@ -46,6 +46,8 @@ type Config struct {
 	UploadPause  time.Duration
 	AccessLog    bool // log every HTTP request
 
+	clusterUsers bool // credentials are required although Users is empty, because the cluster has them
+
 	TrustedProxies []string // addresses and ranges of reverse proxies; see ProxyRanges
 
 	AuditRetention time.Duration // how long audit records are kept; 0: for ever

@@ -40,6 +40,7 @@ var settings = []setting{
 	{"pinsvc.listen", ofPeer, "Multiaddrs of the Pinning Service API. An empty list disables it.", func(c *Config) any { return &c.PinsvcListen }},
 	{"pinsvc.origins", ofPinsvc, "CORS origins allowed to call the Pinning Service API in addition to its own.", func(c *Config) any { return &c.PinsvcOrigins }},
 	{"http.users", ofHTTP, "Administrators of the HTTP APIs, as user:password pairs. The password may be a bcrypt hash, as from htpasswd -nB. A plain-text password also works as a bearer token, and so does user:password. A file has one user:password per line, or a JSON object.", func(c *Config) any { return &c.Users }},
+	{"http.cluster_users", ofPeer, "Rely on the users that cluster-ctl config set has stored, so that this peer needs no http.users to listen beyond loopback. Until it has them, it accepts no password and no anonymous request.", func(c *Config) any { return &c.clusterUsers }},
 	{"http.tls_cert", ofPeer, "PEM file with the TLS certificate chain of the HTTP APIs.", func(c *Config) any { return &c.TLSCert }},
 	{"http.tls_key", ofPeer, "PEM file with the TLS private key of the HTTP APIs.", func(c *Config) any { return &c.TLSKey }},
 	{"http.tls_except", ofPeer, "APIs that stay on plain HTTP even though a certificate is set: restapi, ipfsproxy, pinsvc, ipfs.gateway.", func(c *Config) any { return &c.TLSExcept }},

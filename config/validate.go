@@ -185,7 +185,7 @@ func (c Config) validateAuth() (p problems) {
 	}
 	p.addIf(c.RESTSecret != "" && c.RESTSecret.Key() == nil,
 		"restapi.libp2p_secret: expected 64 hexadecimal digits, such as the output of openssl rand -hex 32")
-	p.addIf(len(c.RESTLibp2p) > 0 && c.ClientCA != "" && len(c.Users) == 0,
+	p.addIf(len(c.RESTLibp2p) > 0 && c.ClientCA != "" && len(c.Users) == 0 && !c.clusterUsers,
 		"restapi.libp2p_listen: client certificates do not work over libp2p, so no client could authenticate; set http.users")
 	p.addIf(c.ClientCA != "" && c.TLSCert == "", "http.client_ca: client certificates require TLS; set http.tls_cert and http.tls_key")
 	p.addIf(c.GatewayAuth && !c.hasCredentials(), "ipfs.gateway_auth: no credentials are configured; set http.users or http.client_ca")
@@ -197,14 +197,14 @@ func (c Config) validateAuth() (p problems) {
 	for _, l := range c.httpListeners() {
 		for _, text := range l.addrs {
 			p.addIf(!onLoopback(text) && !l.secret, "%s: %s is reachable from other machines and requires no credentials; "+
-				"set http.users%s, or http.insecure to allow this", l.key, text, l.orSecret())
+				"set http.users%s, or http.insecure to allow this. If 'cluster-ctl config set' has stored users, set http.cluster_users", l.key, text, l.orSecret())
 		}
 	}
 	return p
 }
 
 // hasCredentials reports whether the HTTP APIs require authentication.
-func (c Config) hasCredentials() bool { return len(c.Users) > 0 || c.ClientCA != "" }
+func (c Config) hasCredentials() bool { return len(c.Users) > 0 || c.ClientCA != "" || c.clusterUsers }
 
 type listener struct {
 	key      string

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/factors"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -211,20 +212,29 @@ func (c *Decider) applyDefaults(options *api.PinOptions, current api.Pin, now ti
 	return c.checkDepthSupport(options)
 }
 
+// defaults returns the current default replication factors.
+func (c *Decider) defaults() (lo, hi int) {
+	if source, ok := c.deps.Monitor.(factors.Source); ok {
+		return source.DefaultFactors()
+	}
+	return c.cfg.DefaultMin, c.cfg.DefaultMax
+}
+
 // defaultFactors returns the replication factors of options, with defaults for those that are unset.
 func (c *Decider) defaultFactors(options api.PinOptions) (lo, hi int) {
 	lo, hi = options.ReplicationFactorMin, options.ReplicationFactorMax
+	defaultMin, defaultMax := c.defaults()
 	switch {
 	case lo == 0 && hi == 0:
-		lo, hi = c.cfg.DefaultMin, c.cfg.DefaultMax
+		lo, hi = defaultMin, defaultMax
 	case lo == 0 && hi == api.Everywhere:
 		lo = api.Everywhere
 	case lo == 0:
-		lo = min(max(c.cfg.DefaultMin, 1), hi)
+		lo = min(max(defaultMin, 1), hi)
 	case hi == 0 && lo == api.Everywhere:
 		hi = api.Everywhere
 	case hi == 0:
-		hi = max(c.cfg.DefaultMax, lo)
+		hi = max(defaultMax, lo)
 	}
 	return lo, hi
 }

@@ -57,15 +57,16 @@ func (c *Decider) admitOptions(by api.Caller, options api.PinOptions, explicit b
 func (c *Decider) checkSharedOptions(options api.PinOptions) error {
 	differs := func(tags, defaults []string) bool { return len(tags) > 0 && !slices.Equal(tags, defaults) }
 	lo, hi := options.ReplicationFactorMin, options.ReplicationFactorMax
+	defaultMin, defaultMax := c.defaults()
 	switch {
 	case differs(options.Require, c.cfg.Require) || differs(options.Avoid, c.cfg.Avoid) || differs(options.SpreadBy, c.cfg.SpreadBy):
 		return api.Errorf(api.CodeForbidden, "only administrators can constrain the placement of a pin; omit require, avoid and spread-by")
-	case c.cfg.DefaultMin == api.Everywhere:
+	case defaultMin == api.Everywhere:
 		return nil
 	case lo == api.Everywhere || hi == api.Everywhere:
 		return api.Errorf(api.CodeForbidden, "only administrators can pin on every peer; give a number of replicas")
-	case options.Mode == api.ModeDirect && max(lo, hi) > c.cfg.DefaultMax:
-		return api.Errorf(api.CodeForbidden, "only administrators can give a direct pin more than %d replicas", c.cfg.DefaultMax)
+	case options.Mode == api.ModeDirect && max(lo, hi) > defaultMax:
+		return api.Errorf(api.CodeForbidden, "only administrators can give a direct pin more than %d replicas", defaultMax)
 	}
 	return nil
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/repair"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/factors"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -146,6 +147,7 @@ type Duties struct {
 
 // New returns the duties of one peer. It starts nothing.
 func New(cfg Config, deps Deps) *Duties {
+	current, _ := deps.Monitor.(factors.Source)
 	if deps.Watcher == nil {
 		deps.Watcher = watcherOver(deps)
 	}
@@ -160,7 +162,7 @@ func New(cfg Config, deps Deps) *Duties {
 			Seats: deps.Seats, Agreement: deps.Agreement, Relocator: relocator, Logger: deps.Logger},
 		rebalance: &rebalance.Rebalancer{Threshold: cfg.RebalanceAbove, State: deps.State, Pins: deps.Pins, Statuses: deps.Statuses,
 			Peers: deps.Peers, Agreement: deps.Agreement, Relocator: relocator, Logger: deps.Logger},
-		policy: &policy.Enforcer{Defaults: cfg.Defaults, State: deps.State, Pins: deps.Pins,
+		policy: &policy.Enforcer{Defaults: cfg.Defaults, Factors: current, State: deps.State, Pins: deps.Pins,
 			Peers: deps.Peers, Agreement: deps.Agreement, Relocator: relocator, Logger: deps.Logger},
 		expiry: &expiry.Expirer{State: deps.State, Agreement: deps.Agreement, Clock: deps.Clock, Logger: deps.Logger,
 			Claims: cmp.Or[Claims](deps.Claims, plainPins{&deps}), AuditRetention: cfg.AuditRetention},

@@ -9,7 +9,7 @@ import (
 
 // gatewayFacts returns what the dashboard shows of the gateway, or nil if this peer knows of none.
 func (d *Daemon) gatewayFacts() *dashboard.Gateway {
-	c := d.opts.Config
+	c := d.settings.Combined().Config
 	if len(c.IPFSGatewayListen) == 0 && len(c.GatewayURLs) == 0 {
 		return nil
 	}
@@ -23,7 +23,9 @@ func (d *Daemon) dashboard() *httpserver.Pages {
 	}
 	return &httpserver.Pages{Path: dashboard.Path, LoggedOut: relayHandler{d}.logOutOthers,
 		New: func(rest http.Handler, sessions *httpserver.Sessions) http.Handler {
-			return dashboard.New(dashboard.Config{API: rest, Sessions: sessions, PeerName: d.opts.Config.PeerName,
-				Version: d.opts.Version.Version, Gateway: d.gatewayFacts, Wall: d.now, Logger: d.loggerFor("dashboard")})
+			return d.followGatewayURLs(func() http.Handler {
+				return dashboard.New(dashboard.Config{API: rest, Sessions: sessions, PeerName: d.opts.Config.PeerName,
+					Version: d.opts.Version.Version, Gateway: d.gatewayFacts, Wall: d.now, Logger: d.loggerFor("dashboard")})
+			})
 		}}
 }

@@ -7,8 +7,10 @@ import (
 
 // sharedSettings returns the settings in use that other peers should have too.
 func (d *Daemon) sharedSettings() map[string]string {
-	current, _ := d.settings.InUse()
-	return current.Shared()
+	if d.state.Version() < api.SettingsSince { // an older leader would compare the status like a setting
+		return d.settings.Combined().Config.Shared()
+	}
+	return d.settings.Combined().Report(d.ID(), d.state.ClusterID())
 }
 
 // settingsDrift returns the leader's alerts about settings that differ.

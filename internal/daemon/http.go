@@ -168,6 +168,7 @@ func (d *Daemon) openAPIs(g *worker.Group, shared httpserver.Shared) error {
 		if listen := d.opts.Seams.Listen; listen != nil {
 			o.api.Listener = listen(o.api.Name)
 		}
+		o.api.StoredOrigins = d.storedOrigins(o.api.Name)
 		shared := shared
 		if !d.opts.Config.ServesTLS(o.api.Name) {
 			shared.Certificate = nil

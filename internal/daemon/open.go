@@ -314,7 +314,7 @@ func (d *Daemon) openCluster() (err error) {
 		State:         d.state,
 		Log:           d.tracedLog(),
 		Membership:    d.log,
-		Peers:         d.monitor,
+		Peers:         monitorWithDefaults{d.monitor, d.settings},
 		Tracker:       indexedTracker{d.tracker, d.shardIndex, d.ReadMembers},
 		Node:          d.node,
 		Remote:        d.remote,

@@ -15,6 +15,7 @@ func (d *Daemon) openOperations() {
 		d.keyOperations(),
 		d.openSecrets(),
 		d.workerOperations(),
+		d.settingsOperations(),
 		d.diskOperations(),
 		d.removalOperations(),
 		d.openOwnedNames(),

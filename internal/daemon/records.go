@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/apps/naming"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/settings"
 )
 
 // recordMigrationInterval is how often the leader looks for records that are still claims.
@@ -15,7 +16,7 @@ const recordMigrationInterval = 5 * time.Second
 
 // RecordKinds returns the kinds of record that an import merges with existing ones.
 func RecordKinds() records.Restorers {
-	return records.Restorers{denyrules.Kind, follow.Kind, mirror.Kind, naming.Restorer()}
+	return records.Restorers{denyrules.Kind, follow.Kind, mirror.Kind, naming.Restorer(), settings.Kind}
 }
 
 // RecordKinds implements admin.Peer.

@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"net/http"
-	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/routing"
 	"github.com/holdfast-ipfs/holdfast/node"
@@ -16,14 +15,13 @@ func (d *Daemon) routingAPI() http.Handler {
 	if !c.GatewayRouting {
 		return nil
 	}
-	handler := sync.OnceValue(func() http.Handler {
+	return d.followGatewayURLs(func() http.Handler {
 		owned := func(_ context.Context, name string) ([]byte, error) { return d.nameDirectory().SignedRecord(name) }
 		deps := routing.Deps{Pinset: d.state, Reports: d.monitor, Node: d.node, Denied: d.denied, Above: d.shardedRootsAbove,
-			Records: []routing.RecordSource{owned}, Gateways: c.GatewayAddresses(), Restrictions: c.Restrictions()}
+			Records: []routing.RecordSource{owned}, Gateways: d.settings.Combined().Config.GatewayAddresses(), Restrictions: c.Restrictions()}
 		if embedded, ok := d.node.(*node.Node); ok {
 			deps.Records = append(deps.Records, embedded.StoredNameRecord)
 		}
 		return routing.New(deps)
 	})
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler().ServeHTTP(w, r) })
 }

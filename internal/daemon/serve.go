@@ -46,6 +46,9 @@ func (d *Daemon) serve(ctx context.Context, listeners, components *worker.Group)
 	if err := d.checker.Compare(ctx); err != nil { // uses the reports that the leader just sent
 		return err
 	}
+	if err := d.awaitSettings(ctx, components.Failed()); err != nil {
+		return err
+	}
 	d.openHandlers()
 	close(d.ready)
 	if d.membership.Outside() == nil {

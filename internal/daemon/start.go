@@ -70,6 +70,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 	if err := d.openCluster(); err != nil {
 		return err
 	}
+	_ = d.loadSettings(ctx) // before this peer can lead; followSettings repeats it and reports a failure
 	if err = d.startCore(g); err == nil {
 		err = d.awaitResync(ctx, g)
 	}
@@ -136,6 +137,7 @@ func (d *Daemon) startCore(g *worker.Group) error {
 
 // startPinsetUsers starts the components that act on the pinset.
 func (d *Daemon) startPinsetUsers(g *worker.Group) {
+	g.Go(worker.Loop("settings", d.followSettings))
 	g.Go(worker.Essential("divergence", d.checker.Run))
 	if d.backups != nil {
 		g.Go(worker.Essential("backups", d.backups.Run))

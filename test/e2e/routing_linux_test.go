@@ -43,6 +43,7 @@ func TestDelegatedRouting(t *testing.T) {
 		p.Env = append(p.Env, strings.Fields(own.Replace(routingGuide(t, d, "text")))...)
 		p.StartWebSocketProxy()
 	}})
+	d.Admin.Run("cluster-ctl", "config", "set", "ipfs.gateway_urls="+d.URL.GatewayRoot)
 	root := d.Alice.Shell(`mkdir site; echo hello >site/small; seq 200000 >site/large; cluster-ctl add -r -Q --raw-leaves site`)
 	hashOf := func(file string) string {
 		return d.Outside.Shell(`ipfs add -Q --only-hash --raw-leaves ../alice/site/` + file)

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/factors"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -34,6 +35,7 @@ type Pins interface {
 // Enforcer applies placement policy on the leader. The caller sets all exported fields but the totals.
 type Enforcer struct {
 	Defaults  api.Policy
+	Factors   factors.Source // if not nil, it replaces the factors of Defaults
 	State     *state.Pinset
 	Pins      Pins
 	Peers     *peers.Peers
@@ -74,7 +76,7 @@ func (e *Enforcer) Policy(ctx context.Context, req api.PolicyRequest) (api.Polic
 	}
 	last := e.State.Policy()
 	next := api.PolicyOrder{Since: relocate.NextOrderTime(e.Peers.Now(), last.Since),
-		Policy: e.Defaults, FromMin: req.FromMin, FromMax: req.FromMax}
+		Policy: factors.Current(e.Factors, e.Defaults), FromMin: req.FromMin, FromMax: req.FromMax}
 	switch {
 	case req.Diff:
 		return e.diff(ctx, next)
@@ -128,7 +130,7 @@ func (e *Enforcer) end(ctx context.Context, order api.PolicyOrder, why string) e
 }
 
 func (e *Enforcer) status() api.PolicyChange {
-	order, settings := e.State.Policy(), e.Defaults
+	order, settings := e.State.Policy(), factors.Current(e.Factors, e.Defaults)
 	out := api.PolicyChange{Policy: settings, Running: order.Running(), Since: relocate.TimeOrNil(order.Since),
 		Ended: relocate.TimeOrNil(order.Ended), Pins: e.State.Stats().Pins}
 	if !out.Running {

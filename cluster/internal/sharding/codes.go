@@ -5,6 +5,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/factors"
 )
 
 // withTarget returns now with another Target.
@@ -34,6 +35,7 @@ func recode(now, layout api.Sharding) *api.Sharding {
 func (l *Leader) ownMaximum(set claims.Set, form api.Form) int {
 	pin := set.Pin
 	own := pin.ReplicationFactorMax
+	defaultMax := factors.Current(l.Factors, l.Defaults).ReplicationFactorMax
 	switch {
 	case pin.IsEverywhere():
 	case pin.Claimed:
@@ -42,8 +44,8 @@ func (l *Leader) ownMaximum(set claims.Set, form api.Form) int {
 			own = max(own, set.Wanted().Copies)
 		}
 	case own != pin.Sharding.RootHolders():
-	case pin.Inherited.Replication && l.Defaults.ReplicationFactorMax >= pin.ReplicationFactorMin:
-		own = min(l.Defaults.ReplicationFactorMax, own)
+	case pin.Inherited.Replication && defaultMax >= pin.ReplicationFactorMin:
+		own = min(defaultMax, own)
 	}
 	return own
 }

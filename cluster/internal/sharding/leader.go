@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/factors"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -34,6 +35,7 @@ type Pins interface {
 // Leader manages shards while this peer leads. The caller sets all exported fields.
 type Leader struct {
 	Defaults  api.Policy
+	Factors   factors.Source // if not nil, it replaces the factors of Defaults
 	State     *state.Pinset
 	Agreement *agreement.Agreement
 	Pins      Pins

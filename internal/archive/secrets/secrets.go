@@ -23,6 +23,9 @@ const scheduleKind = "backup_schedule"
 // clusterSecretKind is never included either: a restored cluster keeps its own secret.
 const clusterSecretKind = "cluster_secret"
 
+// settingsKind is never included either: a new cluster cannot know which passwords and origins were withdrawn since.
+const settingsKind = "settings"
+
 // Contents is the decrypted file. Its JSON is permanent.
 type Contents struct {
 	Version  int       `json:"version"`
@@ -91,7 +94,7 @@ func Count(pinset Pinset) (n int) {
 }
 
 func included(record state.Record) bool {
-	return record.HasSecret && record.Kind != scheduleKind && record.Kind != clusterSecretKind
+	return record.HasSecret && record.Kind != scheduleKind && record.Kind != clusterSecretKind && record.Kind != settingsKind
 }
 
 // Seal writes the secrets of pinset to w, encrypted so that each of the recipients can read them.

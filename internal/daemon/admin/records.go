@@ -27,6 +27,10 @@ func omittedNotes(pinset *state.Pinset, namespace string) []string {
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {
+		if kind == "settings" {
+			notes = append(notes, "an export has no cluster-wide settings or passwords; save the output of 'cluster-ctl config get', and set them again in a new cluster")
+			continue
+		}
 		if kind == "name" {
 			notes = append(notes, "an export has no IPNS names or keys; save them with 'cluster-ctl backup run --recipient KEY', or "+
 				"list them with 'cluster-ctl name ls --all-namespaces', and save each with 'cluster-ctl name export'")

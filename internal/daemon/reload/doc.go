@@ -1,2 +1,3 @@
-// Package reload holds a running peer's settings and applies changes to them on SIGHUP.
+// Package reload holds a running peer's settings and applies changes to them: its own on SIGHUP, and the
+// cluster-wide ones when their record changes.
 package reload

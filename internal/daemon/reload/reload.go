@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
@@ -14,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/settings"
 	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 )
 
@@ -23,7 +25,11 @@ type Settings struct {
 	logger *slog.Logger
 	secret []byte // cluster secret
 
+	combined atomic.Pointer[settings.Combined] // current with cluster
+	loading  chan struct{}                     // held by LoadCluster
+
 	mu          sync.Mutex
+	cluster     settings.Stored
 	current     config.Config
 	sources     map[string]string       // source of each value in current, by key
 	guard       *auth.Authenticator     // nil until the APIs listen
@@ -34,7 +40,9 @@ type Settings struct {
 // New returns the settings of a peer that starts with c. sources says where each value came from,
 // and secret is the cluster secret. level and sources may be nil.
 func New(c config.Config, sources map[string]string, secret []byte, level *slog.LevelVar, logger *slog.Logger) *Settings {
-	return &Settings{level: level, logger: logger, secret: secret, current: c, sources: sources}
+	s := &Settings{level: level, logger: logger, secret: secret, current: c, sources: sources, loading: make(chan struct{}, 1)}
+	s.combined.Store(settings.Combine(c, sources, s.cluster))
+	return s
 }
 
 // Attach sets the HTTP components that Reload updates.
@@ -72,7 +80,12 @@ func (s *Settings) apply(next config.Config) error {
 	if (old.TLSCert == "") != (next.TLSCert == "") {
 		return errors.New("turning TLS on or off requires a restart")
 	}
-	rules, err := Access(merged, s.secret)
+	sources := maps.Clone(s.sources)
+	if len(old.Users) > 0 && len(merged.Users) == 0 { // the cluster's users take over at once, not after RecordSources
+		delete(sources, settings.UsersKey)
+	}
+	combined := settings.Combine(merged, sources, s.cluster)
+	rules, err := Access(combined.Config, s.secret)
 	if err != nil {
 		return err
 	}
@@ -87,7 +100,8 @@ func (s *Settings) apply(next config.Config) error {
 	if s.level != nil {
 		s.level.Set(logging.ParseLevel(merged.LogLevel))
 	}
-	s.current = merged
+	s.current, s.sources = merged, sources
+	s.combined.Store(combined)
 	s.logger.Info("settings reloaded",
 		"changed", config.Changes(old, merged), "need_a_restart", config.Changes(merged, next), "users", len(merged.Users))
 	return nil
@@ -108,6 +122,7 @@ func (s *Settings) Conditions() []api.Condition {
 // signed with the cluster secret, so every peer accepts them.
 func Access(c config.Config, secret []byte) (auth.Config, error) {
 	a := auth.Config{Users: c.Users, Hosts: c.AllowedHosts, TokenKey: secret}
+	a.ExpectUsers = settings.NeedsClusterUsers(c)
 	var err error
 	if a.Proxies, err = c.ProxyRanges(); err != nil {
 		return a, err
@@ -120,7 +135,7 @@ func Access(c config.Config, secret []byte) (auth.Config, error) {
 	return a, nil
 }
 
-// InUse returns the current settings, including reloaded ones, and their sources.
+// InUse returns the peer's own settings, including reloaded ones, and their sources.
 func (s *Settings) InUse() (config.Config, map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -141,6 +156,7 @@ func (s *Settings) RecordSources(loaded config.Effective) {
 			s.sources[line.Key] = line.Source
 		}
 	}
+	s.combine()
 }
 
 // Describe returns the settings in use, for the admin socket.
@@ -149,11 +165,13 @@ func (s *Settings) Describe() admin.Settings {
 	defer s.mu.Unlock()
 	lines, changed := config.Effective{Config: s.current}.Lines(), config.Changes(config.New(), s.current)
 	for i, line := range lines {
-		if source, known := s.sources[line.Key]; known {
+		if stored, inUse := s.Combined().FromCluster(line.Key); inUse {
+			lines[i] = stored
+		} else if source, known := s.sources[line.Key]; known {
 			lines[i].Source = source
 		} else if slices.Contains(changed, line.Key) {
 			lines[i].Source = "program" // set by the program that embeds the peer
 		}
 	}
-	return admin.Settings{Lines: lines, Warnings: s.current.Warnings()}
+	return admin.Settings{Lines: lines, Warnings: append(s.Combined().Config.Warnings(), s.Combined().Warnings()...)}
 }

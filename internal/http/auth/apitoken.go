@@ -62,3 +62,9 @@ func MentionsAPIToken(r *http.Request) bool {
 	user, password, _ := r.BasicAuth()
 	return tokenStart.MatchString(strings.Join(values, " ") + " " + user + " " + password)
 }
+
+// HasBearerAPIToken reports whether r presents an API token as a bearer token.
+func HasBearerAPIToken(r *http.Request) bool {
+	_, _, ok := ParseToken(bearer(r))
+	return ok
+}

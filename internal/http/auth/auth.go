@@ -13,8 +13,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Config says who may use the APIs. Without Users and Clients, no credentials are required.
+// Config says who may use the APIs. Without Users, Clients and ExpectUsers, no credentials are required.
 type Config struct {
+	// ExpectUsers requires credentials even without Users, which the cluster has yet to supply.
+	ExpectUsers bool
+
 	Users    map[string]string // user name to password or bcrypt hash
 	Clients  *ClientCAs        // CAs whose certificates are accepted instead of a password; may be nil
 	Hosts    []string          // Host header names accepted when no credentials are configured, besides localhost and IP addresses
@@ -64,7 +67,17 @@ type Policy struct {
 }
 
 // Required reports whether requests need credentials.
-func (p *Policy) Required() bool { return len(p.Users) > 0 || p.Clients != nil }
+func (p *Policy) Required() bool { return len(p.Users) > 0 || p.Clients != nil || p.ExpectUsers }
+
+// checkUsersKnown refuses a login as unavailable while the users are missing, so that the client tries
+// another peer and is not throttled.
+func (p *Policy) checkUsersKnown() *Refusal {
+	if !p.ExpectUsers || len(p.Users) > 0 {
+		return nil
+	}
+	return refuse(api.CodeUnavailable, "not ready: this peer has not received any users from the cluster; try again, "+
+		"or set http.users on this peer if the cluster has none")
+}
 
 // Refusal is why a request was not admitted.
 type Refusal struct {

@@ -18,6 +18,9 @@ func (p *Policy) checkPassword(r *http.Request) (string, *Refusal) {
 	if given == "" {
 		return "", refuse(api.CodeUnauthorized, "unauthorized: %s", p.credentialsHint())
 	}
+	if refusal := p.checkUsersKnown(); refusal != nil {
+		return "", refusal
+	}
 	if user, ok := throttle.cachedUser(given, p.Users); ok {
 		return user, nil
 	}

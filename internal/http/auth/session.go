@@ -37,7 +37,7 @@ func (p *Policy) Login(r *http.Request, user, secret string) (api.Caller, string
 	switch id, hash, isToken := ParseToken(secret); {
 	case isToken:
 		caller, refusal = p.shared.tokens.authenticate(r, id, hash)
-	case user == "" || len(p.Users) == 0:
+	case user == "" || len(p.Users) == 0 && !p.ExpectUsers:
 		refusal = refuse(api.CodeUnauthorized, "unauthorized: that is not a complete API token; it has the form %sID_SECRET", api.TokenPrefix)
 	default:
 		var token api.AccessToken
@@ -69,6 +69,9 @@ func (p *Policy) Resume(r *http.Request, session string) (api.Caller, *Refusal) 
 	}
 	if user, ok := p.accessTokenUser(&http.Request{Header: http.Header{"Authorization": {"Bearer " + credential}}}, now); ok {
 		return administrator(r, user), nil
+	}
+	if refusal := p.checkUsersKnown(); refusal != nil {
+		return api.Caller{}, refusal
 	}
 	return api.Caller{}, refuse(api.CodeUnauthorized, "unauthorized: the user was removed or the password has changed; log in again")
 }

@@ -51,10 +51,11 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		g.servePages(w, r)
 		return
 	}
-	if a.handleCORS(w, r) {
+	policy := g.auth.Policy()
+	r, answered := g.admitOrigin(w, r, policy)
+	if answered {
 		return
 	}
-	policy := g.auth.Policy()
 	open := a.Open != nil && a.Open(r)
 	var err *api.Error
 	if !open {

@@ -68,6 +68,8 @@ type API struct {
 	// leaves the rejection of other origins to the handler.
 	AllowedOrigins  []string
 	SkipOriginCheck bool
+	// StoredOrigins, if set, allows further origins, which can change at any time.
+	StoredOrigins StoredOrigins
 	// Tokens enables POST /token, which exchanges a password for a temporary access token.
 	Tokens bool
 	// Pages, if set, adds a web interface to the listener.

@@ -22,14 +22,14 @@ const (
 // Source visits the result of config.Config.Shared of each peer.
 type Source func(visit func(name string, leads bool, values map[string]string))
 
-// Conditions returns the alerts, ordered by key. A peer that lacks a key is not compared in it.
+// Conditions returns the alerts in a stable order. A peer that lacks a key is not compared in it.
 func Conditions(each Source) (found []api.Condition) {
 	first, differs := map[string]string{}, map[string]bool{}
 	each(func(_ string, _ bool, values map[string]string) {
 		for key, value := range values {
 			if other, seen := first[key]; !seen {
 				first[key] = value
-			} else if other != value {
+			} else if other != value && key != statusKey {
 				differs[key] = true
 			}
 		}
@@ -42,7 +42,8 @@ func Conditions(each Source) (found []api.Condition) {
 		found = append(found, alerts.Raise(api.Condition{Name: api.AlertSettingsDiffer, Subject: key,
 			Detail: fmt.Sprintf("the setting %s is %s. %s", key, describe(each, key), effect)})...)
 	}
-	return found
+	statuses := Statuses(each)
+	return slices.Concat(found, overrideConditions(statuses), passwordConditions(statuses))
 }
 
 // describe lists the values of a setting with their peers: the leader's first, then the rarest.

@@ -20,6 +20,7 @@ var All = []operation.Declaration{
 	RotateSecret, SecretStatus,
 	SetBackupSchedule, RemoveBackupSchedule, RunBackupSchedule, BackupStatus,
 	ChangeRecord,
+	Settings, ChangeSettings,
 	Convert, LeaseShards, PlaceShard, PinShard, PinStripe, ReportBuild,
 	SyncVersions, SyncCheck, SyncLinks, SyncUpload, SyncPromote, SyncRetire, SyncDropParts,
 	BackupPinset, BackupSecrets, BackupBlocks,

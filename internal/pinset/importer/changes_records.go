@@ -120,6 +120,8 @@ func (i *Importer) keepsExisting(change Change, value, savedValue string) bool {
 	switch {
 	case change.Kind == nameKind && name.Path != savedPath && !name.Standby && name.Manager == "":
 		change.Detail = fmt.Sprintf("points to %.200q; 'cluster-ctl name publish' takes it back to %.200q", name.Path, savedPath)
+	case change.Kind == settingsKind && value != savedValue:
+		change.Detail = "differ from the saved ones; 'cluster-ctl config set' changes them"
 	case change.Kind != followKind:
 		return false
 	case now.Removing:

@@ -20,6 +20,7 @@ var common = []string{"internal/operation", "internal/shard/defaultcode", "inter
 	"internal/storage/gcwatch",
 	"internal/pinset/filename",
 	"internal/content/sourcegateway",
+	"internal/replica/factors",
 }
 
 // with returns base and more as a new list.
@@ -136,6 +137,8 @@ var layers = []layer{
 	{pkg: "internal/replica/capacity", may: []string{"allocator"}, why: whyFeature},
 	{pkg: "internal/pinset/denyrules", may: []string{"state", "internal/denylist", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "internal/pinset/importer", may: []string{"restapi", "state", "internal/pinset/backup", "internal/pinset/managed", "internal/pinset/records"}, why: whyFeature},
+	{pkg: "internal/replica/factors", why: whySupport},
+	{pkg: "internal/pinset/settings", may: []string{"config", "internal/observe/drift", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "internal/pinset/records", may: []string{"state"}, why: whyFeature},
 	{pkg: "internal/content", may: []string{"node/contract", "internal/content/dag", "internal/denylist", "internal/content/peerread", "internal/content/readahead"}, why: whyFeature},
 	{pkg: "internal/pinset/divergence", may: with(storage, "internal/pinset/backup", "state", "internal/pinset/records"), why: whyFeature},
@@ -208,7 +211,7 @@ var layers = []layer{
 		"cluster", "config", "consensus", "restapi", "state", "internal/pinset/backup", "internal/pinset/importer", "internal/pinset/records", "internal/http/httpserver", "internal/daemon/join",
 		"internal/content/versions", "internal/reserve", "internal/storage", "internal/util"}},
 	{pkg: "internal/daemon/reload", why: whyFeature,
-		may: []string{"config", "internal/daemon/admin", "internal/http/auth", "internal/http/httpserver", "internal/util"}},
+		may: []string{"config", "internal/daemon/admin", "internal/http/auth", "internal/http/httpserver", "internal/pinset/settings", "internal/util"}},
 	{pkg: "internal/daemon", may: peerParts, why: "it wires a peer"},
 	{pkg: "internal/testing/model", may: []string{"client", "internal/archive"}, why: "it uses a cluster as its clients do"},
 	{pkg: "internal/testing/sim", may: peerParts, why: "it runs complete peers"},

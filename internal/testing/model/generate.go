@@ -27,7 +27,7 @@ type kind struct {
 
 func kinds() []kind {
 	return slices.Concat(pinKinds(), uploadKinds(), serviceKinds(), trashKinds(), siteKinds(), followKinds(), tenantKinds(),
-		savingKinds(), peerKinds(), secretKinds(), lossKinds(), checkKinds())
+		settingKinds(), savingKinds(), peerKinds(), secretKinds(), lossKinds(), checkKinds())
 }
 
 func kindOf(name string) (kind, bool) {

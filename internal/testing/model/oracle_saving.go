@@ -44,7 +44,7 @@ func (r *run) settingsOf(namespaces ...string) (lines []string) {
 		if !slices.Contains(namespaces, in) {
 			continue
 		}
-		lines = append(lines, fmt.Sprintln("settings", in, n.Quota, n.Trash.RetentionSeconds, n.Erasure, n.Suspended()))
+		lines = append(lines, fmt.Sprintln("settings", in, n.Quota, n.Trash.RetentionSeconds, n.Erasure, n.Suspended(), r.origins(in)))
 		for _, f := range ask(r, func(ctx context.Context) ([]api.Follow, error) { return collect(r.reader(in).Follows(ctx)) }) {
 			lines = append(lines, fmt.Sprintln("follow", in, f.Name, f.Keep))
 		}

@@ -1,0 +1,53 @@
+package reload
+
+import (
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records/recordtest"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/settings"
+)
+
+// The APIs are never open while a peer moves from its own users to the cluster's, or loses those.
+func TestUsersOfTheCluster(t *testing.T) {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	logger, log, own := slog.New(slog.DiscardHandler), recordtest.NewLog(t), config.New()
+	own.Users = map[string]string{"ann": "own"}
+	s, guard := New(own, map[string]string{"http.users": "file"}, nil, nil, logger), auth.New(auth.Config{Users: own.Users}, logger)
+	s.Attach(guard, nil)
+	expect := func(password string, want api.Code) {
+		t.Helper()
+		r, got := httptest.NewRequest(http.MethodGet, "/", nil), api.Code("")
+		r.SetBasicAuth("ann", password)
+		if _, refusal := guard.Policy().Authenticate(r); refusal != nil {
+			got = refusal.Err.Code
+		}
+		if got != want {
+			t.Errorf("password %q: got %q, want %q", password, got, want)
+		}
+	}
+	table, store := settings.Kind.In(log.Table()), settings.NewStore(log.Table(), log.Pinset)
+	check(table.PutSecret(t.Context(), records.Entry[settings.Values]{Name: "cluster"}, []byte(`{"http.users":"ann:shared","of.a_later_release":"1"}`)))
+	check(s.LoadCluster(t.Context(), store))
+	expect("own", "")
+	expect("shared", api.CodeUnauthorized)
+
+	s.Reload(func() (config.Config, error) { return config.New(), nil })
+	expect("own", api.CodeUnauthorized)
+	expect("shared", "")
+
+	check(table.Remove(t.Context(), "", "cluster"))
+	check(s.LoadCluster(t.Context(), store))
+	expect("shared", api.CodeUnavailable)
+}

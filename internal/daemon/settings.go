@@ -1,0 +1,122 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon/reload"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/settings"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/factors"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
+	"github.com/holdfast-ipfs/holdfast/monitor"
+)
+
+func (d *Daemon) settingsStore() settings.Store { return settings.NewStore(d.records(), d.state) }
+
+func (d *Daemon) settingsOperations() []operation.Binding {
+	return settings.Service{Store: d.settingsStore(), Cluster: d.cluster, Members: d.namedMembers, Reports: d.monitor.EachSettings}.Bindings()
+}
+
+// loadSettings applies the cluster-wide settings in this peer's pinset.
+func (d *Daemon) loadSettings(ctx context.Context) error {
+	if err := d.settings.LoadCluster(ctx, d.settingsStore()); err != nil {
+		return fmt.Errorf("read the cluster-wide settings: %w", err)
+	}
+	return nil
+}
+
+// followSettings applies each change, and tells the leader at once, where the request waits for that.
+func (d *Daemon) followSettings(ctx context.Context) {
+	var loaded bool
+	for revision := range d.settingsStore().Changes(ctx) {
+		var err error
+		if changed := revision != d.settings.Combined().Revision(); changed || !loaded {
+			if err = d.loadSettings(ctx); err == nil && changed {
+				reporting, cancel := context.WithTimeout(ctx, time.Second)
+				_ = d.monitor.Report(reporting) // the periodic report follows
+				cancel()
+			}
+		}
+		loaded = err == nil
+		worker.Report(ctx, err)
+	}
+}
+
+// awaitSettings applies the latest settings before the APIs open. Without a leader, those in the pinset apply.
+func (d *Daemon) awaitSettings(ctx context.Context, failed <-chan error) error {
+	if d.auth == nil { // a simulated peer without APIs
+		return nil
+	}
+	d.setStage("getting the cluster-wide settings")
+	for {
+		current := false
+		if _, known := d.log.Leader(); known && (d.state.Version() >= api.SettingsSince || d.mayLackUsers()) {
+			bounded, cancel := context.WithTimeout(ctx, leaderContactTime)
+			current = d.barrier(bounded) == nil
+			cancel()
+		}
+		done := current || !d.mayLackUsers() // decided first, so that what is loaded is at least as new
+		if err := d.loadSettings(ctx); err != nil || done {
+			return err
+		}
+		select {
+		case err := <-failed:
+			return err
+		default:
+		}
+		if !backoff.Sleep(ctx, catchUpPoll) {
+			return ctx.Err()
+		}
+	}
+}
+
+// mayLackUsers reports whether the APIs would open without credentials on a pinset that is still being filled,
+// after a join or a corruption.
+func (d *Daemon) mayLackUsers() bool {
+	_, listed, _ := d.state.Member(d.ID())
+	return (!listed || d.corruptPinset != "") && d.membership.Outside() == nil && !d.auth.Policy().Required()
+}
+
+// storedOrigins returns the origins that the cluster and its namespaces have for an API.
+func (d *Daemon) storedOrigins(name string) httpserver.StoredOrigins {
+	key := name + ".origins"
+	return func(origin string) (bool, []string) { return d.settings.Combined().Origin(key, origin) }
+}
+
+// followGatewayURLs returns a handler that is built at the first request, and again after ipfs.gateway_urls changes.
+func (d *Daemon) followGatewayURLs(build func() http.Handler) http.Handler {
+	type built struct {
+		http.Handler
+		urls []string
+	}
+	var last atomic.Pointer[built]
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		current, urls := last.Load(), d.settings.Combined().Config.GatewayURLs
+		if current == nil || !slices.Equal(current.urls, urls) {
+			current = &built{build(), urls}
+			last.Store(current)
+		}
+		current.ServeHTTP(w, r)
+	})
+}
+
+// monitorWithDefaults gives the cluster the current replication defaults with its failure detector.
+type monitorWithDefaults struct {
+	*monitor.Monitor
+	settings *reload.Settings
+}
+
+var _ factors.Source = monitorWithDefaults{}
+
+func (m monitorWithDefaults) DefaultFactors() (lo, hi int) {
+	c := &m.settings.Combined().Config
+	return c.ReplicationMin, c.ReplicationMax
+}

@@ -1,0 +1,96 @@
+package settings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+)
+
+// UsersKey is the setting with the passwords.
+const UsersKey = "http.users"
+
+// row makes a setting of package config cluster-wide. That package parses and validates its values.
+type row struct {
+	key string
+	// assign copies the setting. It is nil for a list that is read only through Combined.List.
+	assign func(to, from *config.Config)
+	// needs names a setting that a peer takes from the cluster only together with this one.
+	needs string
+}
+
+var table = []row{
+	{key: "replication.min", needs: "replication.max", assign: func(to, from *config.Config) { to.ReplicationMin = from.ReplicationMin }},
+	{key: "replication.max", needs: "replication.min", assign: func(to, from *config.Config) { to.ReplicationMax = from.ReplicationMax }},
+	{key: UsersKey, assign: func(to, from *config.Config) { to.Users = from.Users }},
+	{key: "restapi.origins", assign: func(to, from *config.Config) { to.RESTOrigins = from.RESTOrigins }},
+	{key: "pinsvc.origins", assign: func(to, from *config.Config) { to.PinsvcOrigins = from.PinsvcOrigins }},
+	{key: "ipfsproxy.origins", assign: func(to, from *config.Config) { to.ProxyOrigins = from.ProxyOrigins }},
+	{key: "ipfs.gateway_urls", assign: func(to, from *config.Config) { to.GatewayURLs = from.GatewayURLs }},
+}
+
+func isOrigins(key string) bool { return strings.HasSuffix(key, ".origins") }
+
+// keysOf returns the keys that a namespace can have, or the cluster if it is empty.
+func keysOf(namespace string) (keys []string) {
+	for _, r := range table {
+		if namespace == "" || isOrigins(r.key) {
+			keys = append(keys, r.key)
+		}
+	}
+	return keys
+}
+
+// Values has the text of settings by key, as in environment variables.
+type Values map[string]string
+
+// parse returns the defaults with the values. It skips the keys of later releases.
+func (v Values) parse() (config.Config, error) {
+	known := map[string]string{"peername": "any"}
+	for _, r := range table {
+		if text, set := v[r.key]; set {
+			known[r.key] = text
+		}
+	}
+	loaded, err := config.Load("", func(string) (string, bool) { return "", false }, known)
+	return loaded.Config, err
+}
+
+func linesOf(c config.Config) map[string]config.Line {
+	lines := map[string]config.Line{}
+	for _, line := range (config.Effective{Config: c}).Lines() {
+		lines[line.Key] = line
+	}
+	return lines
+}
+
+// shown returns a value without secrets, in one form for all spellings.
+func shown(line config.Line) string {
+	var items []string
+	switch value := line.Value.(type) {
+	case map[string]string:
+		items = slices.Collect(maps.Keys(value))
+	case []string:
+		for _, item := range value {
+			items = append(items, syntax.RedactURL(item))
+		}
+	default:
+		return fmt.Sprint(value)
+	}
+	slices.Sort(items)
+	return strings.Join(slices.Compact(items), ",")
+}
+
+// parsedValues has the cluster's values in both forms in which a peer uses them.
+type parsedValues struct {
+	config config.Config
+	lines  map[string]config.Line
+}
+
+func parseValues(values Values) (parsedValues, error) {
+	c, err := values.parse()
+	return parsedValues{c, linesOf(c)}, err
+}

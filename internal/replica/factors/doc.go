@@ -1,0 +1,2 @@
+// Package factors gives the leader default replication factors that can change while it runs.
+package factors
