@@ -41,7 +41,7 @@ func (v Values) changed(namespace string, change api.SettingsChange) (next Value
 		}
 	}
 	if _, err := next.parse(); err != nil {
-		return nil, invalid("%s", strings.TrimPrefix(err.Error(), "flag "))
+		return nil, invalid("%w", err)
 	}
 	if slices.ContainsFunc(keysIn(change), isAboutUsers) && !slices.Contains(change.Unset, UsersKey) {
 		next[UsersKey], err = changedUsers(v[UsersKey], change)

@@ -24,7 +24,7 @@ func isAboutUsers(key string) bool { return key == UsersKey || strings.HasPrefix
 func parseUsers(text string) (map[string]string, error) {
 	c, err := Values{UsersKey: text}.parse()
 	if err != nil {
-		return nil, invalid("%s", strings.TrimPrefix(err.Error(), "flag "))
+		return nil, invalid("%w", err)
 	}
 	if warnings := c.Warnings(); len(warnings) > 0 && strings.HasPrefix(warnings[0], "flag "+UsersKey) {
 		return nil, invalid("%s", strings.TrimPrefix(warnings[0], "flag "))
@@ -43,6 +43,8 @@ func changedUsers(stored string, change api.SettingsChange) (string, error) {
 		if text, err = editUsers(maps.Clone(old), change); err != nil {
 			return "", err
 		}
+	} else if strings.TrimSpace(text) == "" {
+		return "", invalid("%s: no users found; write one user:password per line", UsersKey)
 	} else if !strings.HasPrefix(strings.TrimSpace(text), "{") {
 		text += "\n#" // a single line is read as a file too, so a comma can be part of its password
 	}
