@@ -14,7 +14,7 @@ var commandGroups = []cliutil.Group{
 	{Title: "Sharing", Commands: []string{"name", "download-link", "upload-url", "dist", "pinset"}},
 	{Title: "Import", Commands: []string{"import-pins", "follow", "orbitdb", "upload"}},
 	{Title: "Customer", Commands: []string{"namespace", "token", "usage", "deny", "audit"}},
-	{Title: "Cluster", Commands: []string{"health", "peers", "backup", "maintenance", "disks", "ipfs"}},
+	{Title: "Cluster", Commands: []string{"health", "peers", "config", "secret", "backup", "maintenance", "disks", "ipfs"}},
 	{Title: "Replication", Commands: []string{"recover", "repair", "scrub", "proof", "rebalance", "policy", "allocations"}},
 	{Title: "Monitoring", Commands: []string{"events", "webhook", "changes", "workers", "debug", "bench"}},
 	{Title: "Other", Commands: []string{
@@ -25,8 +25,8 @@ var commandGroups = []cliutil.Group{
 // The recommended way to do each job that several commands can do.
 const (
 	publishSite  = "cluster-ctl sync DIR --name NAME --publish LABEL"
-	backUp       = "cluster-ctl backup schedule set --target TARGET --every 24h"
-	blockContent = "cluster-ctl deny add CID --reason TEXT"
+	backUp       = "cluster-ctl backup schedule set --target TARGET --every 24h --recipients-file FILE"
+	blockContent = "cluster-ctl deny add URL --reason TEXT"
 
 	recommendedHelp = "To publish a site, create its IPNS name once, and sync after each change:\n  cluster-ctl name create LABEL\n  " + publishSite +
 		"\n\nTo back up the cluster:\n  " + backUp + "\n\nTo block content:\n  " + blockContent

@@ -90,7 +90,7 @@ func (p *program) askForCredentials(c *cli.Context) error {
 	default:
 		prompt = "Password: "
 	}
-	secret, err := p.readSecret(c.Context, prompt)
+	secret, err := p.readCredential(c.Context, prompt)
 	switch {
 	case err != nil:
 	case len(secret) > maxSecretBytes || strings.Contains(secret, "\n"):
@@ -108,8 +108,8 @@ func (p *program) askForCredentials(c *cli.Context) error {
 	return p.connect(c)
 }
 
-// readSecret prompts on a terminal, and otherwise reads standard input.
-func (p *program) readSecret(ctx context.Context, prompt string) (string, error) {
+// readCredential prompts on a terminal, and otherwise reads standard input.
+func (p *program) readCredential(ctx context.Context, prompt string) (string, error) {
 	if in, ok := p.in.(*os.File); ok && p.interactive {
 		return p.promptWithoutEcho(ctx, in, prompt)
 	}

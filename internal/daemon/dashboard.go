@@ -23,9 +23,7 @@ func (d *Daemon) dashboard() *httpserver.Pages {
 	}
 	return &httpserver.Pages{Path: dashboard.Path, LoggedOut: relayHandler{d}.logOutOthers,
 		New: func(rest http.Handler, sessions *httpserver.Sessions) http.Handler {
-			return d.followGatewayURLs(func() http.Handler {
-				return dashboard.New(dashboard.Config{API: rest, Sessions: sessions, PeerName: d.opts.Config.PeerName,
-					Version: d.opts.Version.Version, Gateway: d.gatewayFacts, Wall: d.now, Logger: d.loggerFor("dashboard")})
-			})
+			return dashboard.New(dashboard.Config{API: rest, Sessions: sessions, PeerName: d.opts.Config.PeerName,
+				Version: d.opts.Version.Version, Gateway: d.gatewayFacts, Wall: d.now, Logger: d.loggerFor("dashboard")})
 		}}
 }
