@@ -17,8 +17,10 @@ func setFilename(params *api.AddParams, args []string) {
 			names = append(names, name)
 		}
 	}
-	switch {
-	case len(names) == 0 || params.NoPin:
+	switch _, chosen := params.Metadata[filename.Key]; {
+	case chosen || len(names) == 0 || params.NoPin:
+	case params.Format == "car" && strings.EqualFold(filepath.Ext(names[0]), ".car"): // a download has the archive's content
+		filename.Set(&params.PinOptions, names[0][:len(names[0])-len(".car")])
 	case params.Wrap:
 		filename.Set(&params.PinOptions, filename.OfDirectory(names...))
 	default:

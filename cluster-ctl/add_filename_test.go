@@ -20,3 +20,21 @@ func TestAddRecordsTheFilename(t *testing.T) {
 		}
 	}
 }
+
+func TestAddKeepsAChosenFilename(t *testing.T) {
+	for _, chosen := range []string{"report.pdf", ""} {
+		params := api.AddParams{PinOptions: api.PinOptions{Metadata: map[string]string{filename.Key: chosen}}}
+		if setFilename(&params, []string{"private.pdf"}); filename.Title(params.PinOptions) != chosen {
+			t.Errorf("the file name %q became %q", chosen, params.Metadata)
+		}
+	}
+}
+
+func TestFilenameOfACAR(t *testing.T) {
+	for format, want := range map[string]string{"car": "film.mp4", "unixfs": "film.mp4.CAR"} {
+		params := api.AddParams{Format: format}
+		if setFilename(&params, []string{"film.mp4.CAR"}); filename.Title(params.PinOptions) != want {
+			t.Errorf("the format %s gives %q, want %q", format, params.Metadata, want)
+		}
+	}
+}
