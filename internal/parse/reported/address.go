@@ -1,0 +1,208 @@
+package reported
+
+import (
+	"errors"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/ipfs/go-cid"
+	"golang.org/x/net/idna"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// maxBytes is the size limit of an address.
+const maxBytes = 8192
+
+// Address is what a report names.
+type Address struct {
+	// Path is /ipfs/CID or /ipns/NAME, and the decoded path below it. It is empty for a download link.
+	Path api.Path
+	// Literal, if set, is meant instead of Path if it exists. Outside a URL, %, ? and # may be part of a file's name.
+	Literal api.Path
+	LinkKey string // the secret of a download link
+}
+
+// Cid returns the CID if the address names one with no path below it, and otherwise an undefined one.
+func (a Address) Cid() api.Cid {
+	if id, err := api.ParseCid(string(a.Path)); err == nil && a.Literal == "" {
+		return id
+	}
+	return api.Cid{}
+}
+
+// Name returns the name if the address is that of an entire site, and otherwise "".
+func (a Address) Name() string {
+	if name, err := api.ParseIPNSName(string(a.Path)); err == nil && a.Literal == "" {
+		return name
+	}
+	return ""
+}
+
+// Parse reads a CID, path, name, domain or URL. Errors have code invalid.
+func Parse(text string) (Address, error) {
+	if len(text) > maxBytes {
+		return Address{}, api.Errorf(api.CodeInvalid, "the address has %d bytes; the limit is %d", len(text), maxBytes)
+	}
+	address, err := parse(unwrap(text))
+	if err != nil {
+		shown, _, _ := strings.Cut(text, "?") // the query may have a secret
+		return Address{}, api.Errorf(api.CodeInvalid, "cannot use %.200q: %v; give one CID, IPNS name, domain, path or URL", shown, err)
+	}
+	return address, nil
+}
+
+var (
+	schemePrefix  = regexp.MustCompile(`(?i)^(?:([a-z][a-z0-9+]*)://|(ipfs|ipns|ipld|dweb):)`)
+	secondAddress = regexp.MustCompile(`\s\S*(://|/ip[fn]s/)`)
+)
+
+func parse(typed string) (address Address, err error) {
+	if id, err := api.ParseCid(typed); err == nil && id.Type() != cid.Libp2pKey && !strings.Contains(typed, "..") {
+		return Address{Path: api.Path("/ipfs/" + id.String())}, nil
+	}
+	text, scheme := refang(typed), ""
+	if strings.ContainsFunc(text, unicode.IsControl) || secondAddress.MatchString(text) {
+		return address, errors.New("it has several lines or addresses")
+	}
+	if match := schemePrefix.FindStringSubmatch(text); match != nil {
+		text, scheme = text[len(match[0]):], strings.ToLower(match[1]+match[2])
+	}
+	text, _, _ = strings.Cut(text, "#")
+	text, query, _ := strings.Cut(text, "?")
+	segments := split(unescape(text))
+	switch key := linkKey(segments, query); {
+	case key != "":
+		address.LinkKey = key
+	case len(segments) == 0:
+		err = errors.New("it names no content")
+	case scheme == "http" || scheme == "https":
+		host, rest, _ := strings.Cut(strings.ReplaceAll(text, `\`, "/"), "/") // as browsers do
+		address.Path, err = onHost(unescape(host[strings.LastIndex(host, "@")+1:]), split(unescape(rest)))
+	case isSpace(scheme) && !isSpace(segments[0]):
+		address.Path, err = join(scheme, segments)
+	case scheme != "" && scheme != "dweb" && !isSpace(scheme):
+		err = errors.New("its scheme is not http, https, ipfs or ipns")
+	case !strings.HasPrefix(text, "/") && (strings.ContainsAny(segments[0], ".:") || segments[0] == "localhost"):
+		address.Path, err = onHost(segments[0], segments[1:])
+	default:
+		address.Path, err = withoutHost(segments)
+		if literal, _ := withoutHost(split(typed)); scheme == "" && literal != address.Path {
+			address.Literal = literal
+		}
+	}
+	return address, err
+}
+
+func split(path string) []string {
+	return slices.DeleteFunc(strings.Split(path, "/"), func(segment string) bool { return segment == "" || segment == "." })
+}
+
+func isSpace(text string) bool { return text == "ipfs" || text == "ipns" || text == "ipld" }
+
+func linkKey(segments []string, query string) string {
+	values, _ := url.ParseQuery(query) // other parameters may be malformed
+	if key := values.Get(api.DownloadLinkKey); strings.HasPrefix(key, api.TokenPrefix) &&
+		slices.Contains(segments, strings.Trim(api.DownloadLinkPrefix, "/")) {
+		return key
+	}
+	return ""
+}
+
+// withoutHost reads a gateway's path, or one that begins with a CID or a key.
+func withoutHost(segments []string) (api.Path, error) {
+	if len(segments) == 0 {
+		return "", errors.New("it names no content")
+	}
+	path, err := join("ipfs", segments)
+	if err != nil && isKey(segments[0]) {
+		return join("ipns", segments)
+	}
+	if at := gatewayPath(segments); err != nil && at >= 0 {
+		return join(segments[at], segments[at+1:])
+	}
+	return path, err
+}
+
+// onHost reads the path of a subdomain gateway, a path gateway or a site.
+func onHost(host string, segments []string) (api.Path, error) {
+	if name, port, found := strings.Cut(host, ":"); found && strings.Trim(port, "0123456789") == "" {
+		host = name
+	}
+	labels := strings.Split(host, ".")
+	for i := 1; i < len(labels)-1; i++ {
+		if space, root := strings.ToLower(labels[i]), strings.Join(labels[:i], "."); isSpace(space) {
+			for _, root := range []string{root, strings.ToLower(root)} {
+				if _, err := rootOf(space, root); err == nil { // docs.ipfs.tech is a site
+					return join(space, append([]string{root}, segments...))
+				}
+			}
+		}
+	}
+	if at := gatewayPath(segments); at >= 0 {
+		return join(segments[at], segments[at+1:])
+	}
+	if _, err := rootOf("ipns", host); err != nil || len(labels) < 2 {
+		return "", errors.New("its host is not a domain, and its path has no CID or IPNS name")
+	}
+	return join("ipns", append([]string{host}, segments...))
+}
+
+// gatewayPath returns the index of the segment ipfs or ipns with which a content path begins, or -1. After an
+// unknown prefix it must be followed by a CID or a key, because /docs/ipns/index.html is a page of a site.
+func gatewayPath(segments []string) int {
+	for i, segment := range segments {
+		switch {
+		case !isSpace(segment):
+		case i == 0 || i >= 2 && segments[i-2] == "content": // the download routes
+			return i
+		case i+1 < len(segments):
+			if root, err := rootOf(segment, segments[i+1]); err == nil && !api.IsDNSLink(root) {
+				return i
+			}
+		}
+	}
+	return -1
+}
+
+func isKey(text string) bool {
+	name, err := api.ParseIPNSName(text)
+	return err == nil && !api.IsDNSLink(name)
+}
+
+// join returns the path whose first segment is a CID or a name.
+func join(space string, segments []string) (api.Path, error) {
+	switch {
+	case len(segments) == 0:
+		return "", errors.New("it ends before the CID or name")
+	case slices.Contains(segments, ".."):
+		return "", errors.New("its path has a segment '..', so it could name more than was reported")
+	}
+	root, err := rootOf(space, segments[0])
+	if err != nil {
+		return "", err
+	}
+	return api.Path(strings.Join(append([]string{root}, segments[1:]...), "/")), nil
+}
+
+// rootOf returns /ipfs/CID or /ipns/NAME in its canonical form.
+func rootOf(space, text string) (string, error) {
+	if space != "ipns" {
+		id, err := api.DecodeCid(text)
+		if err != nil || id.Type() != cid.Libp2pKey {
+			return "/ipfs/" + id.String(), err
+		}
+	}
+	if !isKey(text) {
+		if !strings.Contains(text, ".") { // a subdomain gateway writes my-site.example as my--site-example
+			text = strings.NewReplacer("--", "-", "-", ".").Replace(text)
+		}
+		if ascii, err := idna.Lookup.ToASCII(text); err == nil { // it refuses underscores, which DNSLink allows
+			text = ascii
+		}
+	}
+	return api.ParseIPNSName(text)
+}
