@@ -24,17 +24,25 @@ func (o object) sharded() bool { return o.info != nil && o.info.Type() == unixfs
 
 // child returns an entry of a directory by name.
 func (s *store) child(ctx context.Context, dir object, name string) (object, error) {
+	id, err := s.childCid(ctx, dir, name)
+	if err != nil {
+		return object{}, err
+	}
+	return s.load(ctx, id, name)
+}
+
+func (s *store) childCid(ctx context.Context, dir object, name string) (cid.Cid, error) {
 	if dir.Type != api.EntryDirectory {
-		return object{}, dir.notA("directory")
+		return cid.Undef, dir.notA("directory")
 	}
 	link, err := s.findLink(ctx, dir, name)
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, merkledag.ErrLinkNotFound) {
-		return object{}, api.Errorf(api.CodeNotFound, "the directory %q has %w %q", dir.Name, ErrNoEntry, name)
+		return cid.Undef, api.Errorf(api.CodeNotFound, "the directory %q has %w %q", dir.Name, ErrNoEntry, name)
 	}
 	if err != nil {
-		return object{}, malformed(dir.Cid.Cid, err)
+		return cid.Undef, malformed(dir.Cid.Cid, err)
 	}
-	return s.load(ctx, link.Cid, name)
+	return link.Cid, nil
 }
 
 func (s *store) findLink(ctx context.Context, dir object, name string) (*ipld.Link, error) {

@@ -50,6 +50,8 @@ type Walk struct {
 	blocks uint64
 	bytes  uint64
 
+	choose func(parent blocks.Block, links []cid.Cid) []cid.Cid // returns the links to follow; may be nil
+
 	stackLimit, seenLimit, leafLimit int
 }
 
@@ -219,6 +221,9 @@ func (w *Walk) visit(b blocks.Block) error {
 		if err := w.base.compare(b, links, &w.seen); err != nil {
 			return err
 		}
+	}
+	if w.choose != nil {
+		links = w.choose(b, links)
 	}
 	var previous cid.Cid
 	for i := len(links) - 1; i >= 0; i-- { // in reverse, so that the first link is popped first
