@@ -11,6 +11,8 @@ import (
 type Suspension struct {
 	Since  time.Time `json:"since"`
 	Reason string    `json:"reason"` // shown to the holders of the namespace's tokens
+	// SitesOffline is set if gateways refuse the namespace's sites.
+	SitesOffline bool `json:"sites_offline,omitempty" codec:",omitempty"`
 }
 
 const maxSuspensionReason = 255

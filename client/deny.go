@@ -34,3 +34,21 @@ func (c *Client) Claimants(ctx context.Context, id api.Cid) (api.Claimants, erro
 func (c *Client) RemoveClaims(ctx context.Context, id api.Cid) (api.Claimants, error) {
 	return invoke(ctx, c.sender, ops.RemoveClaims, id)
 }
+
+// DenyTarget finds the content at a reported URL, name, domain or path, also if it is denied. It changes
+// nothing, and the URL is not requested. Errors: invalid, not_found, unavailable.
+func (c *Client) DenyTarget(ctx context.Context, address string) (api.DenyTarget, error) {
+	return invoke(ctx, c.sender, ops.DenyTarget, address)
+}
+
+// DenyName stops every peer from serving an IPNS name or a domain, whatever it points to. Its content stays
+// available by CID. To undo it, pass the rule's Cid to RemoveDenyRule.
+func (c *Client) DenyName(ctx context.Context, name, reason string) (api.DenyRule, error) {
+	return invoke(ctx, c.sender, ops.DenyName, ops.DenyNameRequest{Name: name, Reason: reason})
+}
+
+// SearchClaims searches all pins for a block below their root, until ctx is cancelled. If after is defined, it
+// continues an earlier search; see api.ClaimSearch.
+func (c *Client) SearchClaims(ctx context.Context, id, after api.Cid) iter.Seq2[api.ClaimSearch, error] {
+	return list(ctx, c.sender, ops.SearchClaims, ops.SearchClaimsRequest{Cid: id, After: after})
+}

@@ -16,3 +16,8 @@ func (c *Client) SuspendNamespace(ctx context.Context, name, reason string) (api
 func (c *Client) ResumeNamespace(ctx context.Context, name string) (api.Namespace, error) {
 	return invoke(ctx, c.sender, ops.ResumeNamespace, name)
 }
+
+// SuspendSites is like SuspendNamespace, and also makes gateways refuse the namespace's sites until ResumeNamespace.
+func (c *Client) SuspendSites(ctx context.Context, name, reason string) (api.Namespace, error) {
+	return invoke(ctx, c.sender, ops.SuspendSites, ops.SuspendRequest{Name: name, Reason: reason})
+}

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -8,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 )
 
 func denyCommand(p *program) *cli.Command {
@@ -15,36 +19,34 @@ func denyCommand(p *program) *cli.Command {
 		denyAddCommand(p), denyLsCommand(p), denyRmCommand(p), denyClaimsCommand(p), denyUnpinCommand(p))
 }
 
-// withClusterWideCid returns an action that takes a CID. It refuses --namespace, which would seem to limit the action.
-func withClusterWideCid(action func(*cli.Context, api.Cid) error) cli.ActionFunc {
+// withAddress returns an action that takes a reported address. It refuses --namespace, which would seem to limit the action.
+func withAddress(action func(*cli.Context, reported.Address) error) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		if namespace := c.String("namespace"); namespace != "" && namespace != api.AllNamespaces {
 			return usagef("%s acts in all namespaces; omit --namespace, or use --namespace '*'", c.Command.HelpName)
 		}
-		id, err := cidArg(c)
+		text, err := oneArg(c, "CID, URL, name, domain or path")
 		if err != nil {
 			return err
 		}
-		return action(c, id)
+		address, err := reported.Parse(text)
+		if err != nil {
+			return usagef("%v", err)
+		}
+		return action(c, address)
 	}
 }
 
-func denyAddCommand(p *program) *cli.Command {
-	return &cli.Command{
-		Name:      "add",
-		Usage:     "Stop every peer from serving and pinning a CID",
-		ArgsUsage: "CID",
-		Description: "The rule covers every CID with the same hash, and the paths below it. Existing pins stay until " +
-			"'cluster-ctl deny unpin'. Adding a rule again changes its reason.\n\nExample:\n  cluster-ctl deny add --reason malware CID",
-		Flags: []cli.Flag{&cli.StringFlag{Name: "reason", Usage: "record `TEXT` as the reason, for administrators only (required)"}},
-		Action: withClusterWideCid(func(c *cli.Context, id api.Cid) error {
-			if c.String("reason") == "" {
-				return usagef("--reason is required, such as --reason 'complaint 1234'")
-			}
-			rule, err := p.cluster.Deny(c.Context, id, c.String("reason"))
-			return printResult(&p.Screen, rule, err, show.DenyRule)
-		}),
+// denyTarget resolves the command's argument. A CID needs no request, so it works with peers of every release.
+func (p *program) denyTarget(c *cli.Context, address reported.Address) (api.DenyTarget, error) {
+	if id := address.Cid(); id.Defined() {
+		return api.DenyTarget{Path: address.Path, Cid: id}, nil
 	}
+	target, err := p.cluster.DenyTarget(c.Context, c.Args().First())
+	if err == nil && !p.JSON {
+		p.Notef("%s is %s", show.Name(string(target.Path)), target.Cid)
+	}
+	return target, err
 }
 
 func denyLsCommand(p *program) *cli.Command {
@@ -60,39 +62,40 @@ func denyLsCommand(p *program) *cli.Command {
 
 func denyRmCommand(p *program) *cli.Command {
 	return &cli.Command{
-		Name:        "rm",
-		Usage:       "Remove the rule that denies a CID",
-		ArgsUsage:   "CID",
-		Description: "Content that is still stored is served again. Removed pins do not return.\n\nExample:\n  cluster-ctl deny rm CID",
-		Action: withClusterWideCid(func(c *cli.Context, id api.Cid) error {
-			err := p.cluster.RemoveDenyRule(c.Context, id)
-			return printResult(&p.Screen, map[string]api.Cid{"removed": id}, err, func(w io.Writer, _ map[string]api.Cid) {
-				fmt.Fprintf(w, "removed the deny rule for %s\n", id)
-			})
-		}),
+		Name:      "rm",
+		Usage:     "Remove the rule that denies a CID, URL, name, domain or path",
+		ArgsUsage: "ADDRESS",
+		Description: "Content that is still stored is served again. Removed pins do not return. For an entire site, it removes the rules " +
+			"of the name and of what that points to now.\n\nExample:\n  cluster-ctl deny rm CID",
+		Action: withAddress(p.allowAddress),
 	}
 }
 
-func denyClaimsCommand(p *program) *cli.Command {
-	return p.withCSV(&cli.Command{
-		Name:      "claims",
-		Usage:     "List who pins a CID, in all namespaces",
-		ArgsUsage: "CID",
-		Description: "Lists the claims on every CID with the same hash, whether it is denied or not. Pins that only contain the CID " +
-			"are not listed.\n\nExample:\n  cluster-ctl deny claims CID",
-		Action: withClusterWideCid(func(c *cli.Context, id api.Cid) error {
-			found, err := p.cluster.Claimants(c.Context, id)
-			if err != nil {
-				return err
-			}
-			return show.List(&p.Screen, func(yield func(api.Claimant, error) bool) {
-				for _, claim := range found.Claims {
-					if !yield(claim, nil) {
-						return
-					}
-				}
-			}, show.ClaimantListing())
-		}),
+// allowAddress removes the rule of a name even if the name no longer resolves.
+func (p *program) allowAddress(c *cli.Context, address reported.Address) error {
+	target, err := p.denyTarget(c, address)
+	removedName := false
+	if name := cmp.Or(target.Name, address.Name()); name != "" {
+		err := p.removeDenyRule(c.Context, reported.RuleCid(name), name)
+		if removedName = err == nil; err != nil && !errors.Is(err, api.ErrNotFound) {
+			return err
+		}
+	}
+	if err == nil {
+		if err = p.removeDenyRule(c.Context, target.Cid, target.Cid.String()); !errors.Is(err, api.ErrNotFound) {
+			return err
+		}
+	}
+	if removedName {
+		p.Notef("removed no rule for the site's content: %v", err)
+		return nil
+	}
+	return err
+}
+
+func (p *program) removeDenyRule(ctx context.Context, id api.Cid, what string) error {
+	return printResult(&p.Screen, map[string]api.Cid{"removed": id}, p.cluster.RemoveDenyRule(ctx, id), func(w io.Writer, _ map[string]api.Cid) {
+		fmt.Fprintf(w, "removed the deny rule for %s\n", what)
 	})
 }
 
@@ -100,18 +103,26 @@ func denyUnpinCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "unpin",
 		Usage:     "Unpin a denied CID in all namespaces",
-		ArgsUsage: "CID",
-		Description: "Removes all claims on the CID, also protected ones and those in a trash. Each owner gets an audit record, and the event pin.unpinned with " +
+		ArgsUsage: "ADDRESS",
+		Description: "Removes all claims on the CID at ADDRESS, also protected ones and those in a trash. Pins that only contain it stay. " +
+			"Each owner gets an audit record, and the event pin.unpinned with " +
 			"the reason takedown. The blocks stay on disk until 'cluster-ctl ipfs gc'.\n\nExample:\n  cluster-ctl deny unpin --dry-run CID",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; show the claims that would be removed"}},
-		Action: withClusterWideCid(func(c *cli.Context, id api.Cid) error {
+		Action: withAddress(func(c *cli.Context, address reported.Address) error {
+			target, err := p.denyTarget(c, address)
+			if err != nil {
+				return err
+			}
+			if len(target.Parents) > 0 {
+				p.Notef("pins that only contain it stay, such as %s; 'cluster-ctl deny claims' lists them", target.Parents[0].Cid)
+			}
 			run, summary := p.cluster.RemoveClaims, "claims removed"
 			if c.Bool("dry-run") {
 				run, summary = p.cluster.Claimants, "claims that would be removed"
 			}
-			found, err := run(c.Context, id)
+			found, err := run(c.Context, target.Cid)
 			if err == nil && found.Rule == nil {
-				p.Notef("%s is not denied; unpinning it needs 'cluster-ctl deny add' first", id)
+				p.Notef("%s is not denied; unpinning it needs 'cluster-ctl deny add' first", target.Cid)
 			}
 			return printResult(&p.Screen, found, err, func(w io.Writer, found api.Claimants) {
 				for _, claim := range found.Claims {

@@ -12,9 +12,13 @@ func namespaceSuspendCommand(p *program) *cli.Command {
 		Usage:     "Refuse the credentials of a namespace, and keep its content",
 		ArgsUsage: "NAME",
 		Description: "Every peer refuses its tokens, upload URLs and download links, and its follows take no new content. " +
-			"Administrators can still work in it, and a public gateway still serves its content.\n\n" +
+			"Administrators can still work in it, and a public gateway still serves its content. With --sites-offline, gateways " +
+			"also refuse its IPNS names and domains.\n\n" +
 			"Example:\n  cluster-ctl namespace suspend acme --reason 'invoice 17 is unpaid'",
-		Flags: []cli.Flag{&cli.StringFlag{Name: "reason", Usage: "show `TEXT` to the holders of its tokens (required)"}},
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "reason", Usage: "show `TEXT` to the holders of its tokens (required)"},
+			&cli.BoolFlag{Name: "sites-offline", Usage: "also take its sites offline, until 'cluster-ctl namespace resume'"},
+		},
 		Action: func(c *cli.Context) error {
 			name, err := namespaceArg(c)
 			if err != nil {
@@ -22,6 +26,9 @@ func namespaceSuspendCommand(p *program) *cli.Command {
 			}
 			if err := api.ValidateSuspensionReason(c.String("reason")); err != nil {
 				return usagef("--reason: %v", err)
+			}
+			if c.Bool("sites-offline") {
+				return p.printNamespace(p.cluster.SuspendSites(c.Context, name, c.String("reason")))
 			}
 			return p.printNamespace(p.cluster.SuspendNamespace(c.Context, name, c.String("reason")))
 		},
@@ -33,7 +40,7 @@ func namespaceResumeCommand(p *program) *cli.Command {
 		Name:        "resume",
 		Usage:       "End the suspension of a namespace",
 		ArgsUsage:   "NAME",
-		Description: "Its credentials work again, unless they have expired.\n\nExample:\n  cluster-ctl namespace resume acme",
+		Description: "Its credentials work again, unless they have expired, and its sites are online.\n\nExample:\n  cluster-ctl namespace resume acme",
 		Action: func(c *cli.Context) error {
 			name, err := namespaceArg(c)
 			if err != nil {

@@ -12,7 +12,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
-	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
@@ -73,9 +72,7 @@ func (t takedowns) collect(ctx context.Context, id api.Cid, find func(api.Cid) (
 	for _, form := range forms {
 		found, err := find(form)
 		for _, stored := range found {
-			claim := trash.Original(stored)
-			out.Claims = append(out.Claims, api.Claimant{Namespace: claim.Namespace, Cid: form, Key: claim.ID.Key, Name: claim.Options.Name,
-				Protected: claim.Options.Protect, Created: claim.Created, Creator: claim.Creator, InTrash: stored.Trashed != nil})
+			out.Claims = append(out.Claims, denyrules.Claimant(stored))
 		}
 		if err != nil {
 			return out, err

@@ -1,6 +1,7 @@
 package show
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -10,7 +11,7 @@ import (
 
 // DenyRule writes a deny rule on one line.
 func DenyRule(w io.Writer, r api.DenyRule) {
-	fmt.Fprintf(w, "%s | denied %s%s | %s\n", r.Cid, utc(r.Created), labelled(" by ", Name(r.Creator)), Name(r.Reason))
+	fmt.Fprintf(w, "%s | denied %s%s | %s\n", cmp.Or(Name(r.Name), r.Cid.String()), utc(r.Created), labelled(" by ", Name(r.Creator)), Name(r.Reason))
 }
 
 // DenyRuleListing describes the deny rules.
@@ -35,12 +36,15 @@ func Claimant(w io.Writer, c api.Claimant) {
 	if c.InTrash {
 		fmt.Fprint(w, " | in the trash")
 	}
+	if c.Contains {
+		fmt.Fprint(w, " | contains it")
+	}
 	fmt.Fprintln(w)
 }
 
 // ClaimantListing describes the claims on a CID.
 func ClaimantListing() Listing[api.Claimant] {
-	return Listing[api.Claimant]{Text: Claimant, Empty: "no namespace pins this CID itself; it may be inside another pin",
+	return Listing[api.Claimant]{Text: Claimant, Empty: "found no pin with this content", Live: true,
 		Fields: []Field[api.Claimant]{
 			{"namespace", func(c api.Claimant) string { return c.Namespace }},
 			{"cid", func(c api.Claimant) string { return c.Cid.String() }},

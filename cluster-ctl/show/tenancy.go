@@ -27,6 +27,9 @@ func Namespace(w io.Writer, n api.Namespace) {
 	if n.Suspended() {
 		line += " | Suspended since " + utc(n.Suspension.Since) + ": " + cell(n.Suspension.Reason)
 	}
+	if n.Suspension.SitesOffline {
+		settings += " | Sites: offline"
+	}
 	fmt.Fprintln(w, line+settings)
 }
 

@@ -43,6 +43,9 @@ func namespaceNotes(n api.Namespace) []string {
 		guard = "unpin guard on"
 	}
 	suspension := labelled("suspended since "+utc(n.Suspension.Since)+": ", Name(n.Suspension.Reason))
+	if n.Suspension.SitesOffline {
+		suspension = "sites offline, " + suspension
+	}
 	return []string{joinSet(", ", labelled("max requests per second ", limit(uint64(n.Quota.MaxRate))),
 		labelled("max replication ", limit(uint64(n.Quota.MaxReplication))), guard, labelled("trash ", trashState(n.Trash)),
 		labelled("erasure ", defaultCode(n)), labelled("allowed codes ", Name(n.ErasureAllowed)), suspension)}

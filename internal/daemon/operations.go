@@ -10,6 +10,7 @@ func (d *Daemon) openOperations() {
 	d.endpoints = d.cluster.Operations().Register(slices.Concat(
 		d.followOperations(),
 		d.cluster.DenyOperations(),
+		d.takedownOperations(),
 		d.linkOperations(),
 		d.sortOperations(),
 		d.keyOperations(),

@@ -5,6 +5,8 @@ import (
 
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 )
 
 // ClusterRules are the replicated rules. No line of a file can allow what they deny.
@@ -40,8 +42,11 @@ func IsEmpty(c cid.Cid) bool { return newRules().empty[string(c.Hash())] }
 
 // clusterDenial applies the cluster's rules. If they cannot be read, nothing is served.
 func (l *Lists) clusterDenial(s subject, what func() string) error {
-	if l.cluster == nil || s.hash == nil { // names count too: a key written as Qm... cannot be told from a CID
+	if l.cluster == nil {
 		return nil
+	}
+	if s.hash == nil { // a key has a hash, and one written as Qm... cannot be told from a CID
+		s.hash = reported.RuleCid("/ipns/" + s.name).Hash()
 	}
 	switch denied, err := l.cluster.Denies(s.hash); {
 	case err != nil:
@@ -67,4 +72,9 @@ func (l *Lists) stripeDenial(hash multihash.Multihash, what func() string) error
 			why: "it is a shard whose parity could reveal a block that is on a denylist; use the CID of its pin"}
 	}
 	return nil
+}
+
+// Offline returns the Denial for a site of a suspended namespace. It names neither the namespace nor the reason.
+func Offline(name string) *Denial {
+	return &Denial{Status: http.StatusGone, What: name, why: "the operator has taken this site offline"}
 }

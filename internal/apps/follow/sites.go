@@ -28,6 +28,8 @@ type SitesConfig struct {
 	Owned func(name string) (api.Path, time.Duration, error)
 	// CheckNow, if set, has the leader check the follow of the caller's namespace.
 	CheckNow func(ctx context.Context, name string) error
+	// Offline, if set, knows the sites that the operator has taken offline.
+	Offline Offline
 }
 
 // Sites chooses the version of each followed name that gateways serve: the newest that is complete in any
@@ -154,8 +156,8 @@ func (s *Sites) standsIn(c candidate) bool {
 	return !last.contradicts(c.siteVersion) || !last.withdrawn() && !s.config.Fetch
 }
 
-// Lookup is a site.Lookup. It may start a check of the name; see revalidate.
-func (s *Sites) Lookup(ctx context.Context, name string) (site.Version, bool) {
+// version is like Lookup, but also finds an owned name that is offline.
+func (s *Sites) version(ctx context.Context, name string) (site.Version, bool) {
 	if version, owned := s.owned(name); owned {
 		return version, true
 	}

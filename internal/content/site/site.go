@@ -13,6 +13,11 @@ type Version struct {
 	Path api.Path      // an /ipfs path, or another name
 	TTL  time.Duration // how long clients may cache it
 	Via  []api.Path    // other paths through which the name led to Path; denylists apply to them too
+
+	// Only a lookup that finds no version sets the following.
+	Offline bool // the operator has taken the site offline, so the name must not be resolved
+	// OfflineAt, if set, reports whether the site is offline if the name points to a target.
+	OfflineAt func(target api.Path) bool
 }
 
 // Lookup returns the version of a name in the form of api.ParseIPNSName. Without one, the gateway resolves the

@@ -64,6 +64,7 @@ var (
 			"POST /publications/rekey, POST /owned-names/{label}/adopt, " +
 			"GET /denylist, POST /denylist/{cid}, DELETE /denylist/{cid}, GET /claims/{cid}, DELETE /claims/{cid}, " +
 			"GET /config, POST /config, " +
+			"GET /deny-target, POST /deny-name, GET /claims/{cid}/search, POST /namespaces/{name}/suspend-sites, " +
 			"POST /backup/schedule, DELETE /backup/schedule, POST /backup/schedule/run, GET /backup/status, " +
 			"GET /maintenance, POST /maintenance, DELETE /maintenance, GET /rebalance, GET /rebalance/plan, POST /rebalance, " +
 			"DELETE /rebalance, GET /scrub, POST /scrub, POST /scrub/pause, GET /policy, GET /policy/diff, POST /policy, DELETE /policy, " +

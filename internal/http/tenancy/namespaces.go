@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -104,7 +105,8 @@ func (s *Service) Namespace(ctx context.Context, name string) (api.Namespace, er
 	if err := s.catchUp(ctx); err != nil {
 		return api.Namespace{}, err
 	}
-	return s.existing(ctx, name)
+	namespace, err := s.existing(ctx, name)
+	return denyrules.NewSites(s.pinset).Describe(namespace), err
 }
 
 // Namespaces returns the namespaces that the caller may see, sorted by name.
@@ -119,7 +121,11 @@ func (s *Service) Namespaces(ctx context.Context) ([]api.Namespace, error) {
 	if err := s.catchUp(ctx); err != nil {
 		return nil, err
 	}
-	return s.pinset.Namespaces(), nil
+	var all []api.Namespace
+	for _, namespace := range s.pinset.Namespaces() {
+		all = append(all, denyrules.NewSites(s.pinset).Describe(namespace))
+	}
+	return all, nil
 }
 
 // UsageReport returns a namespace's current usage and quota, and its usage for each day since the given

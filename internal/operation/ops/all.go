@@ -26,6 +26,7 @@ var All = []operation.Declaration{
 	BackupPinset, BackupSecrets, BackupBlocks,
 	RestoreTenants, RestoreCheck, RestoreBlocks, RestoreRecords, RestoreContent, RestoreSecrets, PlaceRestored,
 	Deny, DenyRules, RemoveDenyRule, Claimants, RemoveClaims,
+	DenyTarget, DenyName, SearchClaims, SuspendSites,
 	CreateWebhook, Webhooks, Webhook, WebhookFailures, TestWebhook, RetryWebhook, RemoveWebhook, PutWebhook,
 	AddFollow, Follows, Follow, CheckFollow, RemoveFollow,
 	FollowSteps[api.FollowOpAdd], FollowSteps[api.FollowOpCheck], FollowSteps[api.FollowOpRemove], FollowSteps[api.FollowOpHealth],

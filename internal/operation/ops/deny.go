@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -17,14 +18,16 @@ type DenyRequest struct {
 	Reason string
 }
 
-func (r DenyRequest) validate() error {
+func (r DenyRequest) validate() error { return cmp.Or(validateDenyReason(r.Reason), requireCid(r.Cid)) }
+
+func validateDenyReason(reason string) error {
 	switch {
-	case strings.TrimSpace(r.Reason) == "":
+	case strings.TrimSpace(reason) == "":
 		return api.Errorf(api.CodeInvalid, "a deny rule needs a reason, such as the number of the complaint")
-	case len(r.Reason) > api.MaxDenyReason || !utf8.ValidString(r.Reason) || strings.ContainsFunc(r.Reason, unicode.IsControl):
+	case len(reason) > api.MaxDenyReason || !utf8.ValidString(reason) || strings.ContainsFunc(reason, unicode.IsControl):
 		return api.Errorf(api.CodeInvalid, "the reason must be one line of UTF-8 text with at most %d bytes", api.MaxDenyReason)
 	}
-	return requireCid(r.Cid)
+	return nil
 }
 
 func requireCid(c api.Cid) error {
@@ -80,4 +83,51 @@ var RemoveClaims = operation.Op[api.Cid, api.Claimants]{
 	Method: "DELETE", Path: "/claims/{cid}", Scope: api.ScopeAdmin, Audited: true, Strict: true,
 	Summary: "Removes all claims on a denied CID, also protected ones, and returns those that this attempt removed.",
 	Params:  deniedCid, Validate: requireCid, Errors: route.WithCodes(route.WriteErrors, api.CodeUnsupported), Sample: Claimants.Sample,
+}
+
+// takedownsSince is the command version from which every peer applies rules for names, and refuses offline sites.
+const takedownsSince = api.PromisesSince
+
+// DenyNameRequest is the request of DenyName.
+type DenyNameRequest struct{ Name, Reason string }
+
+// DenyName stores a deny rule for a name.
+var DenyName = operation.Op[DenyNameRequest, api.DenyRule]{
+	Name: "Deny.AddName", Roles: operation.Members, Since: takedownsSince,
+	Method: "POST", Path: "/deny-name", Scope: api.ScopeAdmin, Audited: true, Strict: true,
+	Summary: "Stops every peer from serving an IPNS name or a domain, whatever it points to. Remove the rule by its cid.",
+	Params: param.List[DenyNameRequest]{
+		param.Query("name", param.Text, func(r *DenyNameRequest) *string { return &r.Name }, "an IPNS key or a domain (required)"),
+		param.Query("reason", param.Text, func(r *DenyNameRequest) *string { return &r.Reason }, "why; only administrators see it (required)"),
+	},
+	Validate: func(r DenyNameRequest) error {
+		_, err := api.ParseIPNSName(r.Name)
+		return cmp.Or(err, validateDenyReason(r.Reason))
+	},
+	Errors: Deny.Errors, Example: "name=shop.example&reason=phishing",
+	Sample: api.DenyRule{ID: Deny.Sample.ID, Cid: deniedSample, Name: "/ipns/shop.example", Reason: "phishing"},
+}
+
+// DenyTarget resolves a reported address.
+var DenyTarget = operation.Op[string, api.DenyTarget]{
+	Method: "GET", Path: "/deny-target", Scope: api.ScopeAdmin, Freshness: operation.ReadPoint, NoStore: true,
+	Summary: "Finds the content at an address from an abuse report, also if it is denied. The address is not requested.",
+	Params:  param.List[string]{param.Query("address", param.Text, param.Whole, "a URL, IPNS name, domain or path (required)")},
+	Errors:  []api.Code{api.CodeNotFound, api.CodeUnavailable}, Example: "address=shop.example/setup.exe",
+	Sample: api.DenyTarget{Path: "/ipns/shop.example/setup.exe", Cid: deniedSample, Owners: []string{"acme"}},
+}
+
+// SearchClaimsRequest is the request of SearchClaims.
+type SearchClaimsRequest struct{ Cid, After api.Cid }
+
+// SearchClaims lists the pins that contain a block.
+var SearchClaims = operation.List[SearchClaimsRequest, api.ClaimSearch]{
+	Method: "GET", Path: "/claims/{cid}/search", Scope: api.ScopeAdmin, Freshness: operation.ReadPoint,
+	Summary: "Searches the pins of all namespaces for a block below their root. It reports its progress at least once a second.",
+	Params: param.List[SearchClaimsRequest]{
+		param.Path("cid", param.Cid, func(r *SearchClaimsRequest) *api.Cid { return &r.Cid }),
+		param.Query("after", param.Cid, func(r *SearchClaimsRequest) *api.Cid { return &r.After }, "continue after this pin"),
+	},
+	Validate: func(r SearchClaimsRequest) error { return requireCid(r.Cid) },
+	Sample:   api.ClaimSearch{Claims: []api.Claimant{{Namespace: "acme", Cid: deniedSample, Name: "www", Contains: true}}, Searched: 120},
 }

@@ -38,3 +38,14 @@ var ResumeNamespace = operation.Op[string, api.Namespace]{
 	Params:  param.List[string]{param.Path("name", namespaceName, param.Whole)},
 	Errors:  SuspendNamespace.Errors, Sample: api.Namespace{Name: "acme"},
 }
+
+// SuspendSites suspends a namespace and takes its sites offline. An older leader would ignore a parameter of
+// SuspendNamespace.
+var SuspendSites = operation.Op[SuspendRequest, api.Namespace]{
+	Name: "Namespaces.SuspendSites", Roles: operation.Members, Since: takedownsSince,
+	Method: "POST", Path: "/namespaces/{name}/suspend-sites", Scope: api.ScopeAdmin, Audited: true, Strict: true,
+	Summary: "Suspends a namespace, and makes every gateway refuse its sites until it is resumed.",
+	Params:  SuspendNamespace.Params, Validate: SuspendNamespace.Validate, Errors: SuspendNamespace.Errors, Example: "reason=phishing",
+	Sample: api.Namespace{Name: "acme",
+		Suspension: api.Suspension{Since: SuspendNamespace.Sample.Suspension.Since, Reason: "phishing", SitesOffline: true}},
+}

@@ -1,6 +1,7 @@
 package denyrules
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -15,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -38,6 +40,9 @@ func check(entry records.Entry[api.DenyRule]) error {
 	if id := idOf(rule.Cid.Hash()); entry.Namespace != records.ClusterWide || entry.Name != id || rule.ID != id {
 		return api.Errorf(api.CodeInvalid, "the rule for %s must have the name and ID %s, and no namespace", rule.Cid, id)
 	}
+	if rule.Name != "" && !bytes.Equal(reported.RuleCid(rule.Name).Hash(), rule.Cid.Hash()) {
+		return api.Errorf(api.CodeInvalid, "the rule for %.300q must have the CID %s", rule.Name, reported.RuleCid(rule.Name))
+	}
 	if denylist.IsEmpty(rule.Cid.Cid) {
 		return api.Errorf(api.CodeInvalid, "%s is an empty file, directory or object, which unrelated content shares; check the CID", rule.Cid)
 	}
@@ -56,13 +61,22 @@ func (s Store) Add(ctx context.Context, c api.Cid, reason string, now time.Time)
 		name, _ := api.ParseIPNSName(c.String())
 		name = cmp.Or(name, "/ipns/"+c.String())
 		return api.DenyRule{}, api.Errorf(api.CodeInvalid, "this is an IPNS name, so its content would stay available; "+
-			"deny the CID that 'ipfs resolve %s' prints. To block the name too, add the line %[1]s to a file in ipfs.gateway_denylists on each peer", name)
+			"deny the CID that 'ipfs resolve %s' prints. To deny both, use 'cluster-ctl deny add %[1]s'", name)
 	}
+	return s.put(ctx, c, "", reason, now)
+}
+
+// AddName is like Add for a name in the form of api.ParseIPNSName.
+func (s Store) AddName(ctx context.Context, name, reason string, now time.Time) (api.DenyRule, error) {
+	return s.put(ctx, reported.RuleCid(name), name, reason, now)
+}
+
+func (s Store) put(ctx context.Context, c api.Cid, name, reason string, now time.Time) (api.DenyRule, error) {
 	rule := api.DenyRule{ID: idOf(c.Hash()), Cid: c, Created: now.UTC().Truncate(time.Second), Creator: caller.Of(ctx).Principal()}
 	if existing, err := s.records.Get(records.ClusterWide, rule.ID); err == nil {
 		rule = existing.Value
 	}
-	rule.Reason = reason
+	rule.Reason, rule.Name = reason, cmp.Or(name, rule.Name)
 	if err := check(records.Entry[api.DenyRule]{Name: rule.ID, Value: rule}); err != nil {
 		return api.DenyRule{}, err
 	}

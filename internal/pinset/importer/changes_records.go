@@ -57,7 +57,7 @@ func (i *Importer) chooseRecords() {
 		name := nameOf(saved.Value)
 		change := Change{Kind: saved.Kind, Namespace: saved.Namespace, Name: cmp.Or(name.Label, saved.Name)}
 		if saved.Kind == denyKind {
-			change.Name = ruleOf(saved.Value).Cid.String()
+			change.Name = cmp.Or(ruleOf(saved.Value).Name, ruleOf(saved.Value).Cid.String())
 		}
 		switch {
 		case saved.Kind != denyKind && (!i.scope.selects(saved.Namespace) || i.scope.moves()),

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/site"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 )
 
 // The range of a site's max-age. Without any, browsers would choose one.
@@ -54,8 +55,7 @@ func (n siteNames) step(ctx context.Context, p path.Path) (result namesys.Result
 	name := p.Segments()[1]
 	version, found := site.Find(ctx, name)
 	if !found {
-		// Resolve would take the first record that points to a name, although a newer one may follow.
-		return lastResult(n.NameSystem.ResolveAsync(ctx, p, namesys.ResolveWithDepth(1)))
+		return n.resolveOnline(ctx, p, version)
 	}
 	rest, r := strings.TrimPrefix(p.String(), "/ipns/"+name), requestFrom(ctx)
 	for _, via := range version.Via {
@@ -64,6 +64,18 @@ func (n siteNames) step(ctx context.Context, p path.Path) (result namesys.Result
 	result.TTL = min(max(version.TTL, minSiteTTL), maxSiteTTL)
 	result.Path, err = path.NewPath(strings.TrimSuffix(string(version.Path), "/") + rest)
 	return result, err
+}
+
+// resolveOnline resolves the name at the start of p through DNS or IPNS, unless its site is offline.
+func (n siteNames) resolveOnline(ctx context.Context, p path.Path, known site.Version) (namesys.Result, error) {
+	if !known.Offline {
+		// Resolve would take the first record that points to a name, although a newer one may follow.
+		result, err := lastResult(n.NameSystem.ResolveAsync(ctx, p, namesys.ResolveWithDepth(1)))
+		if err != nil || known.OfflineAt == nil || !known.OfflineAt(api.Path(result.Path.String())) {
+			return result, err
+		}
+	}
+	return namesys.Result{}, requestFrom(ctx).deny(denylist.Offline("/ipns/" + p.Segments()[1]))
 }
 
 func lastResult(results <-chan namesys.AsyncResult) (namesys.Result, error) {

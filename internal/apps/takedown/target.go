@@ -1,0 +1,127 @@
+package takedown
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content"
+	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/cidform"
+)
+
+const (
+	// maxNames limits the names on the way to the content, as in a gateway.
+	maxNames = 32
+	// resolveTimeout is below the default timeout of common reverse proxies.
+	resolveTimeout = 45 * time.Second
+)
+
+// target finds the content at a reported address. If part of the address cannot be resolved it fails, and never
+// returns a directory above it.
+func (s *Service) target(ctx context.Context, text string) (api.DenyTarget, error) {
+	address, err := reported.Parse(text)
+	if err != nil {
+		return api.DenyTarget{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	defer cancel()
+	if address.LinkKey != "" {
+		return s.linkTarget(ctx, address.LinkKey)
+	}
+	if address.Literal != "" {
+		if target, err := s.resolve(ctx, address.Literal); !errors.Is(err, content.ErrNoEntry) {
+			return target, err
+		}
+	}
+	return s.resolve(ctx, address.Path)
+}
+
+func (s *Service) linkTarget(ctx context.Context, secret string) (api.DenyTarget, error) {
+	id, _, ok := auth.ParseToken(secret)
+	if !ok {
+		return api.DenyTarget{}, api.Errorf(api.CodeInvalid, "the key of this download link is incomplete; ask the reporter for the full URL")
+	}
+	token, found, err := s.deps.Pinset.APIToken(id)
+	if err != nil {
+		return api.DenyTarget{}, err
+	}
+	if !found || !token.IsDownloadLink() || token.Hash != auth.LinkHash(secret) {
+		return api.DenyTarget{}, api.Errorf(api.CodeNotFound, "the download link %s has expired, was revoked or is not of this cluster; "+
+			"look for that ID in the output of: cluster-ctl --namespace '*' audit", id)
+	}
+	return s.resolve(ctx, token.DownloadLink().Content, token.Namespace)
+}
+
+func (s *Service) resolve(ctx context.Context, path api.Path, owners ...string) (api.DenyTarget, error) {
+	target := api.DenyTarget{Path: path, Name: reported.Address{Path: path}.Name(), Owners: owners}
+	if err := s.refuseGateway(target.Name); err != nil {
+		return api.DenyTarget{}, err
+	}
+	var trace []api.Cid
+	resolved, err := s.resolveNames(ctx, &target)
+	if err == nil {
+		trace, err = s.deps.Content.Trace(ctx, resolved)
+	}
+	if err != nil {
+		return api.DenyTarget{}, api.Errorf(api.CodeOf(err), "cannot find the content at %.300q: %w; check the address, or give a CID", path, err)
+	}
+	target.Cid = trace[len(trace)-1]
+	target.Parents, err = s.recursiveClaims(trace[:len(trace)-1])
+	return target, err
+}
+
+// resolveNames returns the /ipfs form of the target's path, and adds the owners of the names on the way.
+func (s *Service) resolveNames(ctx context.Context, target *api.DenyTarget) (api.Path, error) {
+	path := target.Path
+	for range maxNames {
+		rest, isName := strings.CutPrefix(string(path), "/ipns/")
+		if !isName {
+			return path, nil
+		}
+		first, below, _ := strings.Cut(rest, "/")
+		name, err := api.ParseIPNSName(first)
+		if err != nil {
+			return "", err
+		}
+		next, owner, err := s.deps.Resolve(ctx, name)
+		if err != nil {
+			return "", err
+		}
+		if owner != "" && !slices.Contains(target.Owners, owner) {
+			target.Owners = append(target.Owners, owner)
+		}
+		if path, err = api.ParseContentPath(string(next) + "/" + below); err != nil {
+			return "", err
+		}
+	}
+	return "", api.Errorf(api.CodeInvalid, "it leads through %d or more names", maxNames)
+}
+
+// recursiveClaims returns the claims that keep everything below one of dirs.
+func (s *Service) recursiveClaims(dirs []api.Cid) (found []api.Claimant, _ error) {
+	for _, dir := range dirs {
+		forms := []cid.Cid{dir.Cid}
+		if other, exists := cidform.Other(dir.Cid); exists {
+			forms = append(forms, other)
+		}
+		for _, form := range forms {
+			claims, err := s.claimsOn(form)
+			if err != nil {
+				return nil, err
+			}
+			for _, claim := range claims {
+				if claim.Options.Mode.MaxDepth() < 0 {
+					found = append(found, containing(claim))
+				}
+			}
+		}
+	}
+	return found, nil
+}

@@ -1,0 +1,86 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// abuseShell defines says PATTERN COMMAND..., fails PATTERN COMMAND... and serves STATUS HOST/PATH..., which
+// waits for each of the gateways in $peers.
+const abuseShell = `
+	says() { "${@:2}" >out 2>&1 && grep -Eq "$1" out || { echo "$*"; cat out; return 1; }; }
+	fails() { ! "${@:2}" >out 2>&1 && grep -Eq "$1" out || { echo "$*"; cat out; return 1; }; }
+	serves() {
+		for address in "${@:2}"; do for peer in $peers; do
+			deadline=$((SECONDS + 30))
+			until test "$(curl -sS -o body -w '%{http_code}' -H "Host: ${address%%/*}" "http://$peer:8080/${address#*/}")" = $1; do
+				test $SECONDS -lt $deadline || { echo "$address: want $1"; cat body; return 1; }; sleep 0.1
+			done
+		done; done
+	}
+	`
+
+// An operator gets from a reported address to the customers, and takes their sites offline.
+func TestAbuseReport(t *testing.T) {
+	t.Parallel()
+	s := startSiteTest(t)
+	alice := s.Alice.Shell(`mkdir -p www/a; echo alice >www/index.html; echo phishing >'www/a/log in'; cluster-ctl add -r -Q www`)
+	bob := s.Bob.Shell(`mkdir www; echo bob >www/index.html; cluster-ctl add -r -Q www`)
+	for domain, root := range map[string]string{"alice.test": alice, "bob.test": bob, "dweb.test": bob} {
+		s.dns.Store(domain, "/ipfs/"+root)
+	}
+	prelude := fmt.Sprintf("alice=%s bob=%s owned='%s' peers='%s %s'", alice, bob, strings.Join(s.owned, " "), s.Peers[0].IP, s.Peers[2].IP) + abuseShell
+	s.Admin.Shell(prelude + `cluster-ctl --namespace alice name publish www $alice
+		cluster-ctl --namespace alice follow add bob.test
+		cluster-ctl namespace update bob --trash 1h
+		add() { mkdir -p $1/d; echo phishing >$1/d/$1; seq 99999 >$1/z; cluster-ctl --namespace bob add -r -Q --name "$@" $1; }
+		add sharded --shard; add coded --erasure 2+1
+		cluster-ctl --namespace bob pin rm $(add trashed)
+		add alone --replication 1 --allocations ` + s.Peers[1].Name)
+	s.Admin.Shell(prelude + denyReported)
+	s.Admin.Shell(prelude + `cluster-ctl namespace suspend alice --reason unpaid; serves 200 $owned alice.test/
+		says 'Sites: offline' cluster-ctl namespace suspend alice --reason phishing --sites-offline
+		serves 410 $owned alice.test/; serves 200 bob.test/ plain.test/ipfs/$alice/
+		says 'alice.*Sites: offline' cluster-ctl namespace ls
+		says '^customers: alice$' cluster-ctl deny add --dry-run owned.test`)
+	s.Peers[0].Shell(`cluster-service state export -f pins.json`)
+	s.Admin.Shell(prelude + `cluster-ctl namespace resume alice; serves 200 $owned alice.test/
+		says 'unpaid$' cluster-ctl namespace suspend alice --reason unpaid; cluster-ctl namespace resume alice`)
+	s.Peers[0].Shell(`cluster-service state import --revert settings pins.json`)
+	s.Admin.Shell(prelude + `serves 410 $owned alice.test/`)
+
+	s.Peers[1].Kill()
+	s.Admin.Shell(prelude + `fails 'incomplete.*unreadable: 1 ' cluster-ctl deny claims --strict "$alice/a/log in"; grep 'coded.*contains' out`)
+	s.Peers[0].Kill()
+	s.Peers[2].Kill()
+	s.Peers[2].Start()
+	s.Admin.Shell(prelude + `peers=` + s.Peers[2].IP + `; serves 410 ` + s.owned[0])
+}
+
+const denyReported = `deny='cluster-ctl deny add --reason complaint'
+	fails 'no entry' $deny https://alice.test/absent
+	fails "cluster's gateway" $deny https://dweb.test/
+	fails 'no TXT record' $deny https://plain.test/
+	says '^customers: alice' $deny --dry-run "$(cluster-ctl --namespace alice download-link create "$alice/a/log in")"
+	test -z "$(cluster-ctl deny ls)"
+
+	says '^customers: alice' $deny '<hxxps://owned[.]test/a/log%20in?id=1#top>'
+	serves 410 alice.test/a/log%20in; serves 200 owned.test/
+	bad=$(cluster-ctl deny ls | cut -d ' ' -f 1)
+	test "$($deny $bad)" = "$(cluster-ctl deny ls)"
+	for address in $bad "https://gateway.example/ipfs/$alice/a/log%20in"; do
+		says 'search is complete' cluster-ctl deny claims --strict $address
+		for pin in sharded coded 'trashed.*in the trash' alone; do grep "^bob.*$pin.*contains it" out; done
+		test $(grep -c ^alice out) = 2
+	done
+	says 'claims removed: 0' cluster-ctl deny unpin alice.test/a/log%20in
+	cluster-ctl deny rm ipns://alice.test/a/log%20in; serves 200 alice.test/a/log%20in
+
+	says '^/ipns/alice.test . denied' $deny alice.test
+	cluster-ctl deny rm $alice; serves 200 owned.test/; serves 410 alice.test/ alice-test.ipns.dweb.test/
+	cluster-ctl deny rm https://alice.test/
+	$deny ${owned##* }; serves 410 $owned; cluster-ctl deny rm ${owned##* }
+	test -z "$(cluster-ctl deny ls)"`
