@@ -155,7 +155,7 @@ func TestNameIsRefused(t *testing.T) {
 	const name = "k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8"
 	log := recordtest.NewLog(t)
 	_, err := NewStore(log.Table()).Add(t.Context(), api.NewCid(cid.MustParse(name)), "reported", time.Time{})
-	if !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), "the line /ipns/"+name) || NewChecker(log.Pinset).HasRules() {
+	if !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), "deny add /ipns/"+name) || NewChecker(log.Pinset).HasRules() {
 		t.Errorf("got %v", err)
 	}
 }
