@@ -64,7 +64,9 @@ const denyReported = `deny='cluster-ctl deny add --reason complaint'
 	fails 'no entry' $deny https://alice.test/absent
 	fails "cluster's gateway" $deny https://dweb.test/
 	fails 'no TXT record' $deny https://plain.test/
-	says '^customers: alice' $deny --dry-run "$(cluster-ctl --namespace alice download-link create "$alice/a/log in")"
+	links='cluster-ctl --namespace alice download-link'; link=$($links create "$alice/a/log in")
+	says '^customers: alice' $deny --dry-run "$link"
+	$links revoke $($links ls | cut -d ' ' -f 1); fails 'of namespace alice' $deny "$link"
 	test -z "$(cluster-ctl deny ls)"
 
 	says '^customers: alice' $deny '<hxxps://owned[.]test/a/log%20in?id=1#top>'

@@ -19,6 +19,7 @@ type Pinset interface {
 	ClaimsOn(cid.Cid) ([]api.Claim, error)
 	ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error)
 	APIToken(id string) (api.StoredToken, bool, error)
+	Audit(context.Context, api.AuditQuery) iter.Seq2[api.AuditRecord, error]
 }
 
 // Content reads links, also those of denied blocks; see content.Inspector.

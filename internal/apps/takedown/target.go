@@ -52,11 +52,27 @@ func (s *Service) linkTarget(ctx context.Context, secret string) (api.DenyTarget
 	if err != nil {
 		return api.DenyTarget{}, err
 	}
-	if !found || !token.IsDownloadLink() || token.Hash != auth.LinkHash(secret) {
-		return api.DenyTarget{}, api.Errorf(api.CodeNotFound, "the download link %s has expired, was revoked or is not of this cluster; "+
-			"look for that ID in the output of: cluster-ctl --namespace '*' audit", id)
+	if !found {
+		return api.DenyTarget{}, s.explainMissingLink(ctx, id)
+	}
+	if !token.IsDownloadLink() || token.Hash != auth.LinkHash(secret) {
+		return api.DenyTarget{}, api.Errorf(api.CodeInvalid, "the key of this download link is wrong; ask the reporter for the exact URL")
 	}
 	return s.resolve(ctx, token.DownloadLink().Content, token.Namespace)
+}
+
+// explainMissingLink names the owner of a link that has ended, as many have before a report arrives.
+func (s *Service) explainMissingLink(ctx context.Context, id string) error {
+	for record, err := range s.deps.Pinset.Audit(ctx, api.AuditQuery{}) {
+		if err != nil {
+			return api.Errorf(api.CodeUnavailable, "the download link %s does not work, and the audit log could not be searched for its owner: %w", id, err)
+		}
+		if record.Detail == id && strings.HasPrefix(record.Action, "download_link_") {
+			return api.Errorf(api.CodeNotFound, "the download link %s of namespace %s has expired or was revoked, so its content is unknown; "+
+				"look for it with 'cluster-ctl --namespace %[2]s pin ls'", id, record.Namespace)
+		}
+	}
+	return api.Errorf(api.CodeNotFound, "the download link %s is of another cluster, or is older than the audit log; ask the reporter for a CID", id)
 }
 
 func (s *Service) resolve(ctx context.Context, path api.Path, owners ...string) (api.DenyTarget, error) {
