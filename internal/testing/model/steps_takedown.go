@@ -36,8 +36,12 @@ func (r *run) publishedSite(s Step) (name string, published bool) {
 // awaitSite waits until a gateway refuses a name itself, or no longer does. Its content may be denied or lost.
 func (r *run) awaitSite(s Step, name string, refused bool) {
 	r.await(func() *Failure {
-		err := attempt(func(ctx context.Context) error { return ignore(Gateway(ctx, r.endpoint(), name+"?format=raw")) })
-		if refused == (api.CodeOf(err) == api.CodeGone && strings.Contains(err.Error(), name)) {
+		var page []byte
+		err := attempt(func(ctx context.Context) (err error) {
+			page, err = Gateway(ctx, r.endpoint(), name+"?format=raw")
+			return err
+		})
+		if refused == (api.CodeOf(err) == api.CodeGone && strings.Contains(string(page), name)) {
 			return nil
 		}
 		if r.heal(); refused {
