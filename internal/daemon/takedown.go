@@ -45,7 +45,7 @@ func (d *Daemon) resolveReported(ctx context.Context, name string) (target api.P
 // undeniableHosts returns the host names that the settings give the cluster's gateways.
 func (d *Daemon) undeniableHosts() []string {
 	hosts := slices.Clone(d.opts.Config.GatewayDomains)
-	for _, text := range d.opts.Config.GatewayURLs {
+	for _, text := range d.settings.Combined().Config.GatewayURLs {
 		if u, err := url.Parse(text); err == nil {
 			hosts = append(hosts, u.Hostname())
 		}

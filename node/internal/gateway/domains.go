@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
+
+	"github.com/ipfs/boxo/namesys"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/site"
@@ -42,6 +45,18 @@ func (c Config) withDomainCheck(next http.Handler) http.Handler {
 // servesDomain reports whether a domain is followed and has a version that may be served. A DNSLink alone does not
 // count: anyone can point any number of domains at our content, and so use up the rate limits of the CA.
 func (c Config) servesDomain(ctx context.Context, name string) bool {
-	version, found := site.Find(ctx, name)
-	return found && !c.Trustless && c.Denied.Path(name) == nil && c.Denied.Path(string(version.Path)) == nil
+	denied := func(p api.Path) bool { return c.Denied.Path(string(p)) != nil }
+	for range namesys.DefaultDepthLimit {
+		version, found := site.Find(ctx, name)
+		if !found || c.Trustless || denied(api.Path(name)) || denied(version.Path) || slices.ContainsFunc(version.Via, denied) {
+			return false
+		}
+		next, isName := strings.CutPrefix(string(version.Path), "/ipns/")
+		if !isName {
+			return true
+		}
+		next, _, _ = strings.Cut(next, "/")
+		name = "/ipns/" + next
+	}
+	return false
 }

@@ -25,8 +25,18 @@ func TestDomainCheck(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	content := api.Path("/ipfs/" + root)
+	sites := map[string]site.Version{
+		"/ipns/www.example":      {Path: content},
+		"/ipns/denied.example":   {Path: content},
+		"/ipns/via.example":      {Path: content, Via: []api.Path{"/ipns/denied.example"}},
+		"/ipns/alias.example":    {Path: "/ipns/www.example/routing"},
+		"/ipns/dangling.example": {Path: "/ipns/removed.example"},
+		"/ipns/loop.example":     {Path: "/ipns/loop.example"},
+	}
 	followed := func(_ context.Context, name string) (site.Version, bool) {
-		return site.Version{Path: api.Path("/ipfs/" + root)}, name == "/ipns/www.example" || name == "/ipns/denied.example"
+		version, found := sites[name]
+		return version, found
 	}
 	for _, c := range []struct {
 		method, domain string
@@ -40,6 +50,10 @@ func TestDomainCheck(t *testing.T) {
 		{domain: "sub.www.example", want: 404},
 		{domain: "site.example", want: 404}, // it has only a DNSLink
 		{domain: "denied.example", want: 404},
+		{domain: "via.example", want: 404},
+		{domain: "alias.example", want: 200},
+		{domain: "dangling.example", want: 404},
+		{domain: "loop.example", want: 404},
 		{domain: "", want: 400},
 		{domain: "192.0.2.1", want: 400},
 		{domain: "www.example:443", want: 400},
