@@ -113,12 +113,16 @@ type UsageReport struct {
 	ReservedBytes uint64 `json:"reserved_bytes,omitempty"`
 	// GBMonths is the total of the days in GB-months.
 	GBMonths float64 `json:"gb_months"`
+	// Served is the total traffic of the days; absent if there was none.
+	Served Traffic `json:"served,omitzero"`
 }
 
-// DailyUsage is the storage that a namespace used on one day.
+// DailyUsage is the storage and traffic of a namespace on one day.
 type DailyUsage struct {
 	Day       string `json:"day"`        // date in UTC, such as 2030-01-31
 	ByteHours uint64 `json:"byte_hours"` // logical bytes multiplied by the hours for which they were stored
 	// GBMonths is the same amount in GB-months; absent if it is 0, and in exports.
 	GBMonths float64 `json:"gb_months,omitempty" codec:"-"`
+	// Served is the traffic of the day; absent if there was none, and in exports.
+	Served Traffic `json:"served,omitzero" codec:"-"`
 }

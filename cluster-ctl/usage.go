@@ -3,20 +3,20 @@ package main
 import (
 	"fmt"
 	"io"
-	"iter"
 	"slices"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 func usageCommand(p *program) *cli.Command {
 	isPaging := func(f cli.Flag) bool { return slices.Contains([]string{"after", "limit", "count"}, f.Names()[0]) }
 	return p.withCSV(&cli.Command{
 		Name:  "usage",
-		Usage: "Show storage usage: by peer, or of a namespace by day",
+		Usage: "Show storage by peer, or the storage and traffic of a namespace",
 		Description: "Covers one namespace, unless --all-namespaces is set.\n\n" +
 			"SIZE counts a block that several pins share once for each pin. Within a pin, each block counts once. " +
 			"Pins that are not complete yet are not counted. " +
@@ -28,11 +28,13 @@ func usageCommand(p *program) *cli.Command {
 			"(UTC) its byte-hours: the size of its pins multiplied by the hours for which they were stored. Replicas are not " +
 			"counted. The default namespace has no such report.\n\n" +
 			"Examples:\n  cluster-ctl usage --name-prefix backups/\n  cluster-ctl usage --namespace acme --since 30d\n" +
-			"  cluster-ctl usage --all-namespaces --since 2030-01-01 --csv\n  cluster-ctl usage --all-namespaces --by-peer",
+			"  cluster-ctl usage --all-namespaces --month 2030-01 --traffic --csv\n  cluster-ctl usage --all-namespaces --by-peer",
 		Flags: append(slices.DeleteFunc(filterFlags(), isPaging),
 			allNamespacesFlag("report on every namespace but the default one; with --by-peer, count the pins of all"),
 			&cli.BoolFlag{Name: "by-peer", Usage: "show the totals per peer instead of the daily report"},
 			&cli.StringFlag{Name: "since", Usage: "start the report with the day of `TIME`: a date, or a duration before now such as 30d"},
+			&cli.StringFlag{Name: "month", Usage: "report on one calendar `MONTH` (UTC), such as 2030-01"},
+			&cli.BoolFlag{Name: "traffic", Usage: "add GB-months and the bytes served; with --all-namespaces, also the traffic that no customer pays for"},
 			&cli.BoolFlag{Name: "gb-months", Usage: "add the column gb_months to CSV, or the total to piped text; a terminal and JSON always have it"},
 			&cli.BoolFlag{Name: "csv", Usage: "print the report as CSV with the columns namespace, day and byte_hours"}),
 		Action: p.usage,
@@ -47,7 +49,7 @@ func (p *program) usage(c *cli.Context) error {
 	if _, err := p.applyAllNamespaces(c); err != nil {
 		return err
 	}
-	needsReport := c.Bool("csv") || c.IsSet("since") || c.Bool("gb-months")
+	needsReport := c.Bool("csv") || c.IsSet("since") || c.Bool("gb-months") || c.IsSet("month") || c.Bool("traffic")
 	if filter.SelectsAll() && !c.Bool("by-peer") {
 		namespace, err := p.reportedNamespace(c)
 		if err != nil {
@@ -57,10 +59,10 @@ func (p *program) usage(c *cli.Context) error {
 			return p.printUsageReports(c, namespace)
 		}
 		if needsReport {
-			return usagef("the default namespace has no daily report; use --gb-months, --csv and --since with --namespace NAME or --all-namespaces")
+			return usagef("the default namespace has no daily report; use --traffic, --month, --gb-months, --csv and --since with --namespace NAME or --all-namespaces")
 		}
 	} else if needsReport {
-		return usagef("--gb-months, --csv and --since apply to the daily report, which covers an entire namespace; remove --by-peer and the filter flags")
+		return usagef("--traffic, --month, --gb-months, --csv and --since apply to the daily report, which covers an entire namespace; remove --by-peer and the filter flags")
 	}
 	usage, err := p.cluster.Usage(c.Context, filter)
 	return printWith(&p.Screen, usage, err, show.UsageTable)
@@ -103,13 +105,18 @@ func (p *program) printUsageReports(c *cli.Context, namespace string) error {
 	if c.Bool("csv") && p.JSON {
 		return usagef("specify either --csv or --enc json, not both")
 	}
-	var reports iter.Seq2[api.UsageReport, error] = func(yield func(api.UsageReport, error) bool) {
-		yield(p.cluster.UsageReport(c.Context, namespace, since))
+	if err := ops.CheckMonth(c.String("month")); err != nil && c.IsSet("month") {
+		return usagef("--month: %v", err)
 	}
-	if namespace == api.AllNamespaces {
-		reports = p.cluster.UsageReports(c.Context, since)
+	if c.IsSet("month") && c.IsSet("since") {
+		return usagef("specify either --month or --since, not both")
 	}
+	reports := p.cluster.QueryUsage(c.Context, api.UsageQuery{Namespace: namespace, Since: since, Month: c.String("month"), Traffic: c.Bool("traffic")})
 	switch csv := c.Bool("csv") || p.CSV; {
+	case csv && c.Bool("traffic"):
+		return api.WriteTrafficCSV(p.Out, reports)
+	case c.Bool("traffic"):
+		return show.All(&p.Screen, reports, printUsageWithTraffic)
 	case csv && c.Bool("gb-months"):
 		return api.WriteGBMonthsCSV(p.Out, reports)
 	case csv:
@@ -118,6 +125,9 @@ func (p *program) printUsageReports(c *cli.Context, namespace string) error {
 		return show.All(&p.Screen, reports, func(w io.Writer, r api.UsageReport) {
 			show.UsageReport(w, r)
 			fmt.Fprintf(w, "    total: %s GB-months\n", api.FormatGBMonths(r.GBMonths))
+			if p.Width() > 0 && r.Served.Bytes > 0 {
+				printServed(w, r.Served)
+			}
 		})
 	}
 	return show.All(&p.Screen, reports, show.UsageReport)

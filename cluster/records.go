@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	kinds "github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -82,6 +83,9 @@ func (c *Cluster) removeRecords(ctx context.Context, namespace string) error {
 	for record, err := range c.deps.State.Records("", namespace) {
 		if err != nil {
 			return err
+		}
+		if record.Kind == kinds.TrafficKind && c.deps.State.Version() >= kinds.TrafficSince {
+			continue // it is removed with the namespace
 		}
 		changes = append(changes, state.RecordChange{Key: record.RecordKey, Expect: record.Revision, Remove: true, Action: record.Kind + "_remove"})
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
+	httprecorder "github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
@@ -231,6 +232,9 @@ func (p *proxy) serveNodeCommand(w *responseWriter, r *http.Request, call kuborp
 	if withoutNodeKeys(r, call) {
 		deny(w, errNoNodeKeys)
 		return
+	}
+	if kuborpc.Downloads(call.Name) {
+		httprecorder.NoteDownload(r.Context())
 	}
 	w.expect(call, p.deps.Spools)
 	p.deps.Node.ServeHTTP(w, call.Request(r))

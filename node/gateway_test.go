@@ -42,7 +42,7 @@ func readingFrom(n *Node) func() contract.Reading {
 }
 
 // site adds a directory with index.html, a large file and a subdirectory.
-func site(t *testing.T, n *Node, large []byte) (root string) {
+func site(t testing.TB, n *Node, large []byte) (root string) {
 	t.Helper()
 	call := func(command string) string {
 		t.Helper()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
@@ -99,6 +100,7 @@ func (s *server) downloadFile(w http.ResponseWriter, r *http.Request, q *query, 
 		return
 	}
 	defer file.Close()
+	recorder.NoteDownload(r.Context())
 	if strings.Contains(r.Header.Get("Range"), ",") { // several ranges would need a multipart response, so send everything
 		r = r.Clone(r.Context())
 		r.Header.Del("Range")
@@ -140,6 +142,7 @@ func (s *server) downloadArchive(format api.ArchiveFormat) contentHandler {
 			s.fail(w, r, err)
 			return
 		}
+		recorder.NoteDownload(r.Context())
 		out := newAttachment(w, read(q, ops.DownloadParams, ""), entry.Name+"."+string(format))
 		out.estimate = entry.Size
 		if r.Method != http.MethodHead {

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -14,7 +15,8 @@ import (
 )
 
 func (s *server) usageReport(w http.ResponseWriter, r *http.Request, req ops.ReportRequest) {
-	report, err := s.config.Tenancy.UsageReport(r.Context(), req.Namespace, req.Since)
+	report, err := s.config.Tenancy.UsageReport(r.Context(), req.Namespace, req.From())
+	report = withTotals(report, req.Month)
 	if req.Format == "csv" {
 		s.respondCSV(w, r, req, func(yield func(api.UsageReport, error) bool) { yield(report, err) })
 		return
@@ -23,12 +25,12 @@ func (s *server) usageReport(w http.ResponseWriter, r *http.Request, req ops.Rep
 	if err == nil {
 		reserved, err = s.reservedBytes(r.Context())
 	}
-	report.Days, report.ReservedBytes = nonNil(report.Days), reserved[report.Namespace]
-	s.respond(w, r, report.WithGBMonths(), err)
+	report.ReservedBytes = reserved[report.Namespace]
+	s.respond(w, r, report, err)
 }
 
 func (s *server) usageReports(w http.ResponseWriter, r *http.Request, req ops.ReportRequest) {
-	reports := s.allReports(r.Context(), req.Since)
+	reports := s.allReports(r.Context(), req)
 	if req.Format == "csv" {
 		s.respondCSV(w, r, req, reports)
 		return
@@ -37,12 +39,16 @@ func (s *server) usageReports(w http.ResponseWriter, r *http.Request, req ops.Re
 }
 
 // allReports yields the usage report of each namespace that the caller may see, except the default one.
-func (s *server) allReports(ctx context.Context, since time.Time) iter.Seq2[api.UsageReport, error] {
+func (s *server) allReports(ctx context.Context, req ops.ReportRequest) iter.Seq2[api.UsageReport, error] {
 	return func(yield func(api.UsageReport, error) bool) {
 		all, err := s.config.Tenancy.Namespaces(ctx)
 		var reserved map[string]uint64
 		if err == nil {
 			reserved, err = s.reservedBytes(ctx)
+		}
+		var unbilled []api.UsageReport
+		if counting, ok := s.config.Tenancy.(trafficTenancy); ok && req.Traffic && err == nil {
+			unbilled, err = counting.UnbilledTraffic(ctx, req.From())
 		}
 		if err != nil {
 			yield(api.UsageReport{}, err)
@@ -52,16 +58,42 @@ func (s *server) allReports(ctx context.Context, since time.Time) iter.Seq2[api.
 			if namespace.Name == api.DefaultNamespace {
 				continue
 			}
-			report, err := s.config.Tenancy.UsageReport(ctx, namespace.Name, since)
+			report, err := s.config.Tenancy.UsageReport(ctx, namespace.Name, req.From())
 			if errors.Is(err, api.ErrNotFound) { // removed since it was listed
 				continue
 			}
-			report.Days, report.ReservedBytes = nonNil(report.Days), reserved[namespace.Name]
-			if !yield(report.WithGBMonths(), err) || err != nil {
+			report.ReservedBytes = reserved[namespace.Name]
+			if !yield(withTotals(report, req.Month), err) || err != nil {
+				return
+			}
+		}
+		for _, report := range unbilled {
+			if !yield(withTotals(report, req.Month), nil) {
 				return
 			}
 		}
 	}
+}
+
+// trafficTenancy is a Tenancy that also reports the traffic that no customer pays for.
+type trafficTenancy interface {
+	UnbilledTraffic(ctx context.Context, since time.Time) ([]api.UsageReport, error)
+}
+
+// withTotals returns a report with only the days of month, unless that is empty, and with their totals.
+func withTotals(report api.UsageReport, month string) api.UsageReport {
+	days, total := []api.DailyUsage{}, api.Traffic{}
+	for _, day := range report.Days {
+		if strings.HasPrefix(day.Day, month) {
+			days = append(days, day)
+			total.Bytes += day.Served.Bytes
+			total.Downloads += day.Served.Downloads
+			total.Links += day.Served.Links
+			total.Sites += day.Served.Sites
+		}
+	}
+	report.Days, report.Served = days, total
+	return report.WithGBMonths()
 }
 
 // respondCSV buffers the table and sends it with a Content-Length. CSV has no end mark, and a
@@ -70,7 +102,9 @@ func (s *server) respondCSV(w http.ResponseWriter, r *http.Request, req ops.Repo
 	table := s.spools.New(r.Context())
 	defer table.Close()
 	write := api.WriteUsageCSV
-	if req.GBMonths {
+	if req.Traffic {
+		write = api.WriteTrafficCSV
+	} else if req.GBMonths {
 		write = api.WriteGBMonthsCSV
 	}
 	if err := write(table, reports); err != nil {

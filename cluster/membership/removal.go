@@ -38,6 +38,9 @@ func (c *Seats) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 	if req.Peer == c.cfg.Self {
 		return c.stepDown(ctx, members)
 	}
+	if observer, ok := c.deps.Raft.(removalObserver); ok {
+		observer.BeforeRemoval(ctx, req.Peer)
+	}
 	c.removals.set(req.Peer, !req.Force)
 	// Update the member list before the Raft configuration, so that the removed peer still learns of
 	// its removal.
@@ -45,6 +48,11 @@ func (c *Seats) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 		return err
 	}
 	return c.deps.Raft.Remove(ctx, req.Peer)
+}
+
+// removalObserver is a Raft that needs a last exchange with a peer while that is still a member.
+type removalObserver interface {
+	BeforeRemoval(ctx context.Context, id peer.ID)
 }
 
 func onlyVoter(members []api.RaftMember, id peer.ID) bool {

@@ -132,6 +132,7 @@ type Daemon struct {
 	trust         *swarm.Trust
 	traffic       swarm.Traffic
 	httpTraffic   overview.Traffic
+	served        servedParts
 	tenantFaults  *tenantfault.Counter
 	overview      *overview.Service
 	readCache     *peerread.Cache // nil if it is disabled

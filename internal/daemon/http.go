@@ -253,7 +253,7 @@ func (d *Daemon) openHandlers() {
 		Logger:       d.loggerFor("proxy"),
 	}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
 	d.setTraced(d.pinsvc, "pinsvc", pinsvc.New(service, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: d.updates, Claims: service}))
-	d.gateway.SetHandler(d.httpTraffic.Count(d.siteGateway()))
+	d.gateway.SetHandler(d.httpTraffic.Count(d.served.counter.Gateway(d.siteGateway())))
 	d.setTraced(d.rest, "restapi", rest) // last, so that a script which waits for it finds the other APIs open
 }
 

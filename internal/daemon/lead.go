@@ -15,6 +15,7 @@ func (d *Daemon) leadApplications(ctx context.Context) {
 	_ = d.cluster.AwaitClock(ctx) // they run even if the clocks disagree
 	workers := []worker.Worker{
 		worker.Loop("webhooks", d.webhooks.Lead),
+		worker.Loop("meter-traffic", d.served.collector.Lead),
 		worker.Periodic("record-migration", recordMigrationInterval, d.records().Migrate),
 		worker.Loop("backup-schedule", d.schedule.Lead).After(d.node.Ready()),
 	}

@@ -55,6 +55,7 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 			DiskBytes:  d.state.DiskBytes(),
 		},
 		Namespaces: namespaceMetrics(d.state),
+		Served:     d.served.counter.Each,
 		Events:     d.eventMetrics(),
 		Tracker:    trackerMetrics(d.tracker),
 		Node:       nodeMetrics(d.node),

@@ -313,7 +313,7 @@ func (d *Daemon) openCluster() (err error) {
 	deps := cluster.Deps{
 		State:         d.state,
 		Log:           d.tracedLog(),
-		Membership:    d.log,
+		Membership:    collectingRaft{d.log, d},
 		Peers:         monitorWithDefaults{d.monitor, d.settings},
 		Tracker:       indexedTracker{d.tracker, d.shardIndex, d.ReadMembers},
 		Node:          d.node,

@@ -18,6 +18,7 @@ func (d *Daemon) openOperations() {
 		d.workerOperations(),
 		d.settingsOperations(),
 		d.diskOperations(),
+		d.openTraffic(),
 		d.removalOperations(),
 		d.openOwnedNames(),
 		d.openBackupSchedule(),

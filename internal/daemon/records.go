@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/settings"
+	"github.com/holdfast-ipfs/holdfast/internal/traffic"
 )
 
 // recordMigrationInterval is how often the leader looks for records that are still claims.
@@ -16,7 +17,8 @@ const recordMigrationInterval = 5 * time.Second
 
 // RecordKinds returns the kinds of record that an import merges with existing ones.
 func RecordKinds() records.Restorers {
-	return records.Restorers{denyrules.Kind, follow.Kind, mirror.Kind, naming.Restorer(), settings.Kind}
+	return records.Restorers{denyrules.Kind, follow.Kind, mirror.Kind, naming.Restorer(), settings.Kind,
+		traffic.Restorer(), traffic.JournalRestorer()}
 }
 
 // RecordKinds implements admin.Peer.

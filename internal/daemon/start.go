@@ -167,4 +167,5 @@ func (d *Daemon) startPinsetUsers(g *worker.Group) {
 	g.Go(worker.Loop("shard-conversions", d.shardBuilder().Run).After(d.node.Ready()))
 	g.Start("GC guards", d.gc.Run)
 	g.Go(worker.Essential("tracker", d.runTracker).After(d.node.Ready()))
+	g.Go(worker.Loop("traffic", d.served.outbox.Run))
 }

@@ -50,7 +50,7 @@ func (d *Daemon) setTraced(server *httpserver.Server, listener string, handler h
 	if d.tracer != nil {
 		handler = d.tracer.Handler(listener, handler)
 	}
-	server.SetHandler(d.httpTraffic.Count(handler))
+	server.SetHandler(d.httpTraffic.Count(d.countDownloads(server, handler)))
 }
 
 func (d *Daemon) tracedTransport(t rpc.Transport) rpc.Transport {

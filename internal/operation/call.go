@@ -98,7 +98,7 @@ func (o Op[In, Out]) Execute(ctx context.Context, r *Registry, h Header, in In) 
 }
 
 func (b Bound[In, Out]) execute(ctx context.Context, r *Registry, h Header, in In) (out Out, index uint64, err error) {
-	if err := r.consensus.Leads(); err != nil {
+	if err := r.consensus.Leads(); err != nil && !b.op.AnyPeer {
 		return out, 0, err
 	}
 	if err := b.op.admit(ctx, r, h.By, in); err != nil {

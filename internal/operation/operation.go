@@ -27,6 +27,7 @@ type Op[In, Out any] struct {
 	Certain  []api.Code // errors that are definite even after a retry, because the log remembers the request ID
 	ReadOnly bool       // it writes nothing to the log; implied for GET
 	ReadBack bool       // the caller then reads this peer's pinset, so Call fails if that still lacks the write
+	AnyPeer  bool       // it runs on the member that CallAt names, which need not lead
 
 	Method, Path string // the REST route, with path variables in braces
 	Params       param.List[In]

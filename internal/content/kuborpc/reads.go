@@ -10,3 +10,12 @@ var contentReaders = map[string]bool{
 	"object/patch/add-link": true, "object/patch/rm-link": true, // they copy a block's data to another CID
 	"provide/once": true, "routing/provide": true, // they announce it
 }
+
+// Downloads reports whether the response of a command is content, which is billed as traffic.
+func Downloads(command string) bool {
+	switch command {
+	case "block/get", "cat", "dag/export", "dag/get", "files/read", "get":
+		return true
+	}
+	return false
+}

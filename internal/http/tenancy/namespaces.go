@@ -9,6 +9,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
+	"github.com/holdfast-ipfs/holdfast/internal/traffic"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -75,6 +77,9 @@ func (s *Service) removeUnused(ctx context.Context, name string) error {
 	}
 	var changes []state.RecordChange
 	for record, err := range s.pinset.Records("", name) {
+		if record.Kind == managed.TrafficKind {
+			continue // it is removed with the namespace
+		}
 		if err != nil || !s.unused(record) {
 			return err
 		}
@@ -143,7 +148,18 @@ func (s *Service) UsageReport(ctx context.Context, name string, since time.Time)
 	if days == nil {
 		days = []api.DailyUsage{}
 	}
+	if err == nil {
+		err = traffic.Fill(s.pinset, name, days)
+	}
 	return api.UsageReport{Namespace: name, Usage: namespace.Usage, Quota: namespace.Quota, Days: days}, err
+}
+
+// UnbilledTraffic returns the traffic of the default namespace and the unattributed traffic, to administrators only.
+func (s *Service) UnbilledTraffic(ctx context.Context, since time.Time) ([]api.UsageReport, error) {
+	if err := s.catchUp(ctx); err != nil || !isAdmin(ctx) {
+		return nil, err
+	}
+	return traffic.Unbilled(s.pinset, since, s.wall())
 }
 
 // Audit yields the audit records that query selects. A caller who is not an administrator gets those

@@ -25,6 +25,7 @@ func full() Snapshot {
 	size := uint64(1)
 	return Snapshot{Version: "1", Commit: "c", Raft: &Raft{State: "leader", SnapshotTime: time.Unix(1, 0)}, Pinset: &Pinset{}, Namespaces: &Namespaces{}, Events: &Events{}, Webhooks: &Webhooks{}, ReadCache: &ReadCache{},
 		Backup:  &Backup{Last: &api.BackupSnapshot{}},
+		Served:  func(each func(string, string, uint64)) { each("acme", "link", 7) },
 		Workers: []api.Worker{{Name: "backups", State: api.WorkerFailing, LastSuccess: time.Unix(5, 0)}},
 		Tracker: &Tracker{TenantPins: map[api.TrackerStatus]uint64{api.StatusPinError: 0}, Pins: map[api.TrackerStatus]uint64{api.StatusPinned: 3}, Failed: map[api.PinReason]uint64{api.ReasonDiskFull: 2, api.ReasonInternal: 1}, ScrubProgress: 0.5, ScrubEnded: time.Unix(7, 0)},
 		Node:    &Node{Disks: []api.Disk{{Path: "/mnt/a", State: api.DiskOK}}, RepoBytes: &size, FreeBytes: &size, Announcing: &Announcing{Waiting: 4, Late: time.Minute}}, Repair: &Repair{}, Drain: &Drain{}, Moves: &Moves{Reasons: []Reason{{Name: "lost"}}}, Alerts: []string{"gc", "damage", "gc"}, Notices: []string{"settings_differ", "settings_differ"}, TenantAlerts: []string{"stuck"}}
@@ -87,6 +88,7 @@ func TestValues(t *testing.T) {
 	for _, line := range []string{
 		`holdfast_raft_state{state="leader"} 1`, `holdfast_raft_state{state="follower"} 0`,
 		`holdfast_tracker_pins{status="pinned"} 3`,
+		`holdfast_served_bytes_total{namespace="acme",source="link"} 7`,
 		`holdfast_tracker_failures_total{reason="disk_full"} 2`, `holdfast_tracker_failures_total{reason="internal"} 1`,
 		`holdfast_tracker_attempts_total{result="failed"} 3`,
 		`holdfast_node_announce_waiting_cids 4`, `holdfast_node_announce_late_seconds 60`, `holdfast_node_announce_online 0`,

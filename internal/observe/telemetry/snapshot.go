@@ -13,6 +13,7 @@ type Snapshot struct {
 	Raft       *Raft
 	Pinset     *Pinset
 	Namespaces *Namespaces
+	Served     Served
 	Events     *Events
 	Tracker    *Tracker
 	Node       *Node

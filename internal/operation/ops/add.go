@@ -61,7 +61,7 @@ var UploadParams = slices.Concat(dagParams, storeParams)
 var AddParams = slices.Concat(dagParams, outputParams, storeParams, param.List[api.AddParams]{
 	param.Query("expected-size", param.Size, func(r *api.AddParams) *uint64 { return &r.ExpectedSize },
 		"the approximate size of an upload with one root, which can then be written directly in the "+
-			"[erasure code of its namespace](../guides/namespaces.md#erasure-code-for-large-pins)").Ignorable(),
+			"[erasure code of its namespace](namespaces.md#erasure-code-for-large-pins)").Ignorable(),
 	withoutEffect("recursive"),
 	withoutEffect("hidden"),
 	unsupported("nocopy", "not supported, blocks are always copied into the cluster"),

@@ -147,6 +147,8 @@ type ReportRequest struct {
 	Since     time.Time
 	Format    string
 	GBMonths  bool
+	Month     string
+	Traffic   bool
 }
 
 var reportParams = param.Shared("usage report parameters",
@@ -156,14 +158,20 @@ var reportParams = param.Shared("usage report parameters",
 		"`json`, or `csv` with the columns `namespace`, `day` and `byte_hours`; default: `json`"),
 	param.Query("gb-months", param.Bool, func(r *ReportRequest) *bool { return &r.GBMonths },
 		"add the column `gb_months` to CSV; JSON always has it"),
+	param.Query("month", param.Checked(CheckMonth), func(r *ReportRequest) *string { return &r.Month },
+		"only this calendar month (UTC), such as `2030-01`; not with `since`"),
+	param.Query("traffic", param.Bool, func(r *ReportRequest) *bool { return &r.Traffic },
+		"add `gb_months` and the [bytes served](usage.md#traffic) to CSV; JSON always has them. "+
+			"An administrator's list then ends with the traffic of `default` and `(unattributed)`"),
 )
 
 // UsageReport returns the usage of one namespace.
 var UsageReport = operation.Op[ReportRequest, api.UsageReport]{
 	Method: "GET", Path: "/namespaces/{name}/usage", Scope: api.ScopeRead, Freshness: operation.ReadPoint,
-	Summary: "Returns the usage of a namespace, with byte-hours per day. Without the scope `admin`, a token can read only its own.",
+	Summary: "Returns the usage of a namespace, with byte-hours and bytes served per day. Without the scope `admin`, a token can read only its own.",
 	Errors:  []api.Code{api.CodeNotFound}, Example: "since=2026-11-01",
-	Params: param.List[ReportRequest]{param.Path("name", namespaceName, func(r *ReportRequest) *string { return &r.Namespace }), reportParams},
+	Params:   param.List[ReportRequest]{param.Path("name", namespaceName, func(r *ReportRequest) *string { return &r.Namespace }), reportParams},
+	Validate: checkReport,
 }
 
 // UsageReports lists the usage of all namespaces.
@@ -171,6 +179,7 @@ var UsageReports = operation.List[ReportRequest, api.UsageReport]{
 	Method: "GET", Path: "/usage/namespaces", Scope: api.ScopeRead, Freshness: operation.ReadPoint,
 	Summary: "Lists the usage of every namespace but `default`, for a billing run. " +
 		"Without the scope `admin`, a token gets only its own.",
-	Example: "since=2026-11-01",
-	Params:  param.List[ReportRequest]{reportParams},
+	Example:  "since=2026-11-01",
+	Params:   param.List[ReportRequest]{reportParams},
+	Validate: checkReport,
 }

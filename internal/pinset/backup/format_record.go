@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -48,6 +49,9 @@ func parseRecord(text []byte) (*state.Record, error) {
 func dumpRecord(record state.Record, each func(Record) error) error {
 	if record.HasSecret || record.Kind == state.ShardLeaseKind {
 		return nil
+	}
+	if record.Kind == managed.TrafficJournalKind || record.Kind == managed.TrafficKind && record.Namespace == "" {
+		return nil // see managed.TrafficKind
 	}
 	record.Revision = 0
 	return each(Record{Stored: &record})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -50,6 +51,9 @@ func (i *Importer) planRecords(version uint32) error {
 // compareRecord adds a record of the cluster to those that --replace removes, if the import covers its
 // namespace and the file lacks it.
 func (i *Importer) compareRecord(key state.RecordKey) {
+	if key.Kind == managed.TrafficKind { // an import never lowers a bill
+		return
+	}
 	if _, covered := i.scope.sourceOf(key.Namespace); covered && i.Replace && !i.keepsRecord(key) {
 		i.otherRecords = append(i.otherRecords, backup.Record{Stored: &state.Record{RecordKey: key}})
 	}

@@ -92,6 +92,7 @@ func TestEveryWritingRouteIsGeneratedOrExempt(t *testing.T) {
 // partOf has the leader's operations without a route, under the route or the step that causes them.
 var partOf = map[string][]string{
 	"add":            {"Shards.Lease", "Shards.Place", "Shards.Pin", "Shards.PinStripe", "Tokens.Use"},
+	"bill traffic":   {"Traffic.Take", "Traffic.Collect"},
 	"convert":        {"Shards.Report"},
 	"deny":           {"Record.Change"},
 	"download link":  {"Links.Put", "Links.Remove"},

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/site"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 )
 
 // The range of a site's max-age. Without any, browsers would choose one.
@@ -53,6 +54,7 @@ func (n siteNames) Resolve(ctx context.Context, p path.Path, options ...namesys.
 // step replaces the name at the start of p.
 func (n siteNames) step(ctx context.Context, p path.Path) (result namesys.Result, err error) {
 	name := p.Segments()[1]
+	recorder.NoteSite(ctx, name)
 	version, found := site.Find(ctx, name)
 	if !found {
 		return n.resolveOnline(ctx, p, version)
