@@ -60,7 +60,7 @@ func site(t testing.TB, n *Node, large []byte) (root string) {
 }
 
 // dirCid returns the CID of an MFS directory.
-func dirCid(t *testing.T, n *Node, path string) string {
+func dirCid(t testing.TB, n *Node, path string) string {
 	t.Helper()
 	code, body := rpc(t, n, "files/stat?arg="+path)
 	var stat struct{ Hash string }
