@@ -61,7 +61,7 @@ func TestAlertsAreDocumented(t *testing.T) {
 
 // TestReasonsAreDocumented compares the failure reasons of pins with their table in the manual.
 func TestReasonsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../docs/operations/troubleshooting.md")
+	page, err := os.ReadFile("../../docs/reference/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,11 +11,11 @@ import (
 	"testing"
 )
 
-// The commands of docs/operations/disks.md move a voter's log to another disk. It never starts from the old
+// The commands of docs/reference/disks.md move a voter's log to another disk. It never starts from the old
 // copy or without that disk.
 func TestMoveToLogDisk(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join(repoRoot, "docs", "operations", "disks.md"))
+	page, err := os.ReadFile(filepath.Join(repoRoot, "docs", "reference", "disks.md"))
 	steps := regexp.MustCompile(`(?m)^\$ (.*identity\.moving.*)$`).FindAllStringSubmatch(string(page), -1)
 	if len(steps) != 2 {
 		t.Fatalf("the page has the steps %q, %v", steps, err)

@@ -153,5 +153,5 @@ var kinds = []Kind{
 	{Name: "content_backup", Summary: "the scheduled content backups need attention", Leader: true,
 		Meaning: "A scheduled content backup failed, missed pins on unreachable peers, or is overdue, or pruning fails.",
 		Remedy:  "See 'cluster-ctl backup status', remove the cause, and run 'cluster-ctl backup schedule run'.",
-		Guide:   "backup-schedule.md#when-a-backup-fails"},
+		Guide:   "backup.md#when-a-backup-fails"},
 }
