@@ -39,7 +39,7 @@ func TestAlertsAreDocumented(t *testing.T) {
 	if len(coded) < 3 {
 		t.Fatalf("only %v found in the code", coded)
 	}
-	page, err := os.ReadFile("../../docs/operations/monitoring.md")
+	page, err := os.ReadFile("../../docs/reference/health.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,3 +1,3 @@
 // Package catalog describes every kind of alert: its severity, its remedy and when it ends. The table in
-// docs/operations/monitoring.md is generated from it. Package api imports it, so it spells the names out.
+// docs/reference/health.md is generated from it. Package api imports it, so it spells the names out.
 package catalog

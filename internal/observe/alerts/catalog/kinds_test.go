@@ -19,9 +19,9 @@ func TestPage(t *testing.T) {
 		}
 		action := setting.ReplaceAllString(command.ReplaceAllString(kind.Remedy, "`$1`"), "`$0`")
 		if page.MatchString(action) {
-			action = page.ReplaceAllString(action, "[$1]("+kind.Guide+")")
+			action = page.ReplaceAllString(action, "[$1](../operations/"+kind.Guide+")")
 		} else if kind.Guide != "" {
-			action += " [Details](" + kind.Guide + ")."
+			action += " [Details](../operations/" + kind.Guide + ")."
 		}
 		severity := "degraded"
 		if kind.Critical {
@@ -34,5 +34,5 @@ func TestPage(t *testing.T) {
 		}
 		rows = append(rows, []string{"`" + kind.Name + "`", kind.Meaning, action, severity, fmt.Sprintf("%.0f s", kind.EndDelay().Seconds())})
 	}
-	refdoc.Table(t, "../../../../docs/operations/monitoring.md", []string{"alert", "meaning", "action", "severity", "end delay"}, rows)
+	refdoc.Table(t, "../../../../docs/reference/health.md", []string{"alert", "meaning", "action", "severity", "end delay"}, rows)
 }
