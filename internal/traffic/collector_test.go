@@ -140,6 +140,20 @@ func TestAnOldOrDamagedFileBillsNothingTwice(t *testing.T) {
 	w.expect("a", 31)
 }
 
+func TestAnUnreadableFileIsReadLater(t *testing.T) {
+	w := newWorld(t, 1, "a")
+	w.serve("0", "a", 1)
+	w.save("0")
+	w.check(errors.Join(w.disk.Rename("0", "aside"), w.disk.MkdirAll("0", 0o700)))
+	w.start("0")
+	w.serve("0", "a", 10)
+	if _, err := w.peers["0"].Take(t.Context(), 0); err == nil {
+		t.Error("the failure is not reported")
+	}
+	w.check(errors.Join(w.disk.Remove("0"), w.disk.Rename("aside", "0"), w.round()))
+	w.expect("a", 11)
+}
+
 func TestANewNamespaceInheritsNothing(t *testing.T) {
 	w := newWorld(t, 1, "a", "ab")
 	w.serve("0", "a", 1)

@@ -86,7 +86,9 @@ func (o *Outbox) checkpoint(ctx context.Context) (pending bool, _ error) {
 		return false, err
 	}
 	defer o.lock.Release(1)
-	o.refresh()
+	if err := o.refresh(); err != nil {
+		return true, err
+	}
 	return len(o.file.Batch)+len(o.file.Open)+len(o.restored) > 0, o.save()
 }
 
@@ -96,7 +98,9 @@ func (o *Outbox) Take(ctx context.Context, committed uint64) (ops.TrafficBatch, 
 		return ops.TrafficBatch{}, err
 	}
 	defer o.lock.Release(1)
-	o.refresh()
+	if err := o.refresh(); err != nil {
+		return ops.TrafficBatch{}, err
+	}
 	f := &o.file
 	if committed > f.Number { // the file was an old copy, whose counts have been in later batches
 		f.Number, o.restored, o.dirty = committed, nil, true
@@ -115,34 +119,41 @@ func (o *Outbox) Take(ctx context.Context, committed uint64) (ops.TrafficBatch, 
 }
 
 // refresh adds the counter's new bytes to the open counts.
-func (o *Outbox) refresh() {
-	if !o.loaded {
-		o.load()
-	}
+func (o *Outbox) refresh() error {
 	if added := o.deps.Counter.drain(dayOf(o.deps.Wall())); len(added) > 0 {
 		o.file.Open, o.dirty = merged(o.file.Open, added), true
 	}
+	if o.loaded {
+		return nil
+	}
+	return o.load()
 }
 
-func (o *Outbox) load() {
-	o.file, o.loaded = outboxFile{Peer: o.deps.Self.String()}, true
-	saved, err := readOutbox(o.deps.FS, o.deps.Path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-	case err != nil:
-		o.deps.Logger.Warn("cannot read the saved traffic counts; what the leader had not collected will not be billed", "file", o.deps.Path, "err", err)
+// load gives up on a damaged file, but not on one that it cannot read now.
+func (o *Outbox) load() error {
+	data, err := readLimited(o.deps.FS, o.deps.Path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read the saved traffic counts; make %s readable, or delete it: %w", o.deps.Path, err)
+	}
+	o.file.Peer, o.loaded = o.deps.Self.String(), true
+	var saved outboxFile
+	switch invalid := json.Unmarshal(data, &saved); {
+	case err != nil: // there is no file yet
+	case invalid != nil:
+		o.deps.Logger.Warn("the saved traffic counts are damaged; what the leader had not collected will not be billed", "file", o.deps.Path, "err", invalid)
 	case saved.Peer == o.file.Peer: // otherwise the directory has a new identity, and the counts may have been committed
 		o.file.Number, o.file.Batch, o.restored = saved.Number, saved.Batch, saved.Open
 	}
+	return nil
 }
 
-func readOutbox(from vfs.FS, path string) (saved outboxFile, _ error) {
+func readLimited(from vfs.FS, path string) ([]byte, error) {
 	file, err := from.Open(path)
 	if err != nil {
-		return saved, err
+		return nil, err
 	}
-	err = json.NewDecoder(io.LimitReader(file, maxFileBytes)).Decode(&saved)
-	return saved, errors.Join(err, file.Close())
+	data, err := io.ReadAll(io.LimitReader(file, maxFileBytes))
+	return data, errors.Join(err, file.Close())
 }
 
 func (o *Outbox) save() error {
