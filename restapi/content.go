@@ -41,7 +41,7 @@ func (s *server) contentOperations() []entry {
 		s.linkOperation(),
 		get("stat", s.statContent, route.Route{
 			Summary: "Describes the content at a path. The `/content` routes work through any peer. A token without the scope `admin` " +
-				"can use only paths that begin with a CID that its namespace pins. See [downloads](../guides/download.md).",
+				"can use only paths that begin with a CID that its namespace pins. See [downloads](content.md).",
 			Responses: []any{api.Entry{}}}),
 		get("ls", s.listContent, route.Route{
 			Summary:   "Lists a directory in its stored order. Other content lists itself.",

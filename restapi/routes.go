@@ -130,7 +130,7 @@ func (s *server) pinOperations() []entry {
 		op("POST", "/pins", s.bulk, route.Route{
 			Scope: api.ScopePin, OrScope: api.ScopeUnpin, Reach: route.OneNamespace,
 			Summary: "Pins or unpins one CID or path per line, and returns one pin or error per line, in order. " +
-				"Each line needs the scope of its operation. See [bulk operations](../guides/bulk.md).",
+				"Each line needs the scope of its operation. See [bulk operations](bulk.md).",
 			Params:    ops.BulkParams.Docs(),
 			Body:      &route.Body{Media: mediaNDJSON, Description: "one pin or unpin per line", Schema: api.BulkLine{}, Example: bulkExample},
 			Responses: []any{api.Pin{}, api.UnpinPreview{}, bulkError{}}, Stream: true, Media: mediaNDJSON}),

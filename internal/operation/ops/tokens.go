@@ -29,7 +29,7 @@ var CreateToken = operation.Op[TokenRequest, api.Token]{
 	Method: "POST", Path: "/tokens", Scope: api.ScopeToken, Audited: true,
 	Summary: "Creates an API token. Only this response has its `secret`. Each request creates another token, " +
 		"even with the same `Idempotency-Key`; after `unknown_outcome`, look for the token by name and revoke it. " +
-		"Without the scope `admin`, it can have [no more rights](../guides/namespaces.md#let-a-customer-manage-its-tokens) than the caller.",
+		"Without the scope `admin`, it can have [no more rights](namespaces.md#tokens-that-customers-create) than the caller.",
 	Errors: route.WithCodes(tenancyWriteErrors, api.CodeNotFound, api.CodeOverQuota, api.CodeUnsupported), Example: "namespace=acme&scope=read,add&name=ci",
 	Strict: true, NoStore: true, Retry: operation.Never,
 	Params: param.List[TokenRequest]{
