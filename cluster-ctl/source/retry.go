@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/internal/parse/retryafter"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -57,21 +57,10 @@ func rejected(err error) bool {
 	return code == http.StatusBadRequest || code == http.StatusUnprocessableEntity || code == http.StatusRequestEntityTooLarge
 }
 
-// parseRetryAfter reads the header as seconds or as a date. A date is compared with the
-// server's own clock.
-func parseRetryAfter(header http.Header) time.Duration {
-	text := header.Get("Retry-After")
-	if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds >= 0 {
-		return time.Duration(min(seconds, 1e9) * float64(time.Second))
-	}
-	until, err := http.ParseTime(text)
-	if err != nil {
-		return 0
-	}
-	if now, err := http.ParseTime(header.Get("Date")); err == nil {
-		return until.Sub(now)
-	}
-	return time.Until(until)
+// requestedPause returns the Retry-After of a response, or 0.
+func requestedPause(header http.Header) time.Duration {
+	pause, _ := retryafter.Parse(header, time.Now())
+	return pause
 }
 
 // retry calls attempt until it succeeds, with exponential backoff and no sooner than

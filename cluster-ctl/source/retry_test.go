@@ -34,7 +34,7 @@ func TestRetry(t *testing.T) {
 					if attempts++; attempts > test.failures {
 						return nil
 					}
-					return statusError{errors.New("refused"), test.status, parseRetryAfter(header)}
+					return statusError{errors.New("refused"), test.status, requestedPause(header)}
 				})
 				if waited := time.Since(began); waited != test.waited || (err != nil) != (test.wantErr != "") || !strings.Contains(fmt.Sprint(err), test.wantErr) {
 					t.Errorf("waited %s, error %v", waited, err)

@@ -183,7 +183,7 @@ func (s server) do(ctx context.Context, method, path string, query url.Values) (
 	}
 	defer response.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(response.Body, 4096)) // best effort: the status is the error
-	return nil, statusError{responseError(response.Status, text), response.StatusCode, parseRetryAfter(response.Header)}
+	return nil, statusError{responseError(response.Status, text), response.StatusCode, requestedPause(response.Header)}
 }
 
 // responseError builds the error for a failed response, with the message from Kubo's or a pinning

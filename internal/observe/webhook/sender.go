@@ -20,6 +20,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/retryafter"
 )
 
 // Limits of one request.
@@ -92,7 +93,7 @@ func (s *Sender) Send(ctx context.Context, to api.StoredWebhook, id string, body
 	_, _ = io.CopyN(io.Discard, response.Body, maxResponseBytes) // only so that the connection can be reused
 	result := Result{Status: response.StatusCode, Problem: describeStatus(response.StatusCode)}
 	if result.Status == http.StatusTooManyRequests || result.Status == http.StatusServiceUnavailable {
-		result.RetryAfter = parseRetryAfter(response.Header.Get("Retry-After"), s.Wall())
+		result.RetryAfter = requestedPause(response.Header, s.Wall())
 	}
 	return result
 }
@@ -176,14 +177,8 @@ func describeStatus(status int) string {
 	return text
 }
 
-// parseRetryAfter parses a Retry-After header, which is a number of seconds or a date. The result is from
-// 0 to maxRetryAfter.
-func parseRetryAfter(text string, now time.Time) time.Duration {
-	var pause time.Duration
-	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
-		pause = time.Duration(seconds) * time.Second
-	} else if at, err := http.ParseTime(text); err == nil {
-		pause = at.Sub(now)
-	}
-	return max(0, min(pause, maxRetryAfter))
+// requestedPause returns the Retry-After of a response, from 0 to maxRetryAfter.
+func requestedPause(header http.Header, now time.Time) time.Duration {
+	pause, _ := retryafter.Parse(header, now)
+	return min(pause, maxRetryAfter)
 }

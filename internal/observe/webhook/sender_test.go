@@ -182,7 +182,7 @@ func TestParseRetryAfter(t *testing.T) {
 	now := time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)
 	for text, want := range map[string]time.Duration{"": 0, "soon": 0, "-5": 0, "90": 90 * time.Second, "4000000000": maxRetryAfter,
 		"Thu, 31 Jan 2030 12:01:00 GMT": time.Minute, "Thu, 31 Jan 2030 11:00:00 GMT": 0} {
-		if got := parseRetryAfter(text, now); got != want {
+		if got := requestedPause(http.Header{"Retry-After": {text}}, now); got != want {
 			t.Errorf("%q: %s, want %s", text, got, want)
 		}
 	}

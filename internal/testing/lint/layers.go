@@ -19,7 +19,7 @@ var common = []string{"internal/operation", "internal/shard/defaultcode", "inter
 	"internal/pinset/layout", "internal/observe/alerts", "internal/version/oldtext", "internal/storage/packloss",
 	"internal/storage/gcwatch", "internal/pinset/managed",
 	"internal/pinset/filename",
-	"internal/content/sourcegateway",
+	"internal/content/sourcegateway", "internal/parse/retryafter",
 	"internal/replica/factors",
 }
 
@@ -194,6 +194,7 @@ var layers = []layer{
 	{pkg: "internal/content/readahead", may: []string{"node/contract", "internal/content/dag"}, why: whySupport},
 	{pkg: "internal/version/release", may: []string{"internal/version"}, why: whySupport},
 	{pkg: "internal/content/sourcegateway", why: whySupport},
+	{pkg: "internal/parse/retryafter", why: whySupport},
 	{pkg: "internal/nodeseam", why: whySupport},
 	{pkg: "internal/reserve", why: whySupport},
 	{pkg: "internal/share", why: whySupport},

@@ -1,0 +1,2 @@
+// Package retryafter parses the HTTP header Retry-After.
+package retryafter
