@@ -8,6 +8,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
@@ -15,13 +16,14 @@ import (
 type scope uint8
 
 const (
-	ofPeer    scope = iota // none
-	ofLeader               // all, because the leader's value applies
-	ofHTTP                 // those that serve any API or the gateway, because a load balancer may choose any of them
-	ofREST                 // those that serve the REST API
-	ofProxy                // those that serve the IPFS API proxy
-	ofPinsvc               // those that serve the Pinning Service API
-	ofGateway              // those that serve the gateway
+	ofPeer     scope = iota // none
+	ofLeader                // all, because the leader's value applies
+	ofHTTP                  // those that serve any API or the gateway, because a load balancer may choose any of them
+	ofREST                  // those that serve the REST API
+	ofProxy                 // those that serve the IPFS API proxy
+	ofPinsvc                // those that serve the Pinning Service API
+	ofGateway               // those that serve the gateway
+	ofEmbedded              // those with an embedded node
 )
 
 // includes reports whether a peer with the settings c is in the scope.
@@ -36,6 +38,8 @@ func (s scope) includes(c *Config) bool {
 		return remote && len(c.ProxyListen) > 0
 	case ofPinsvc:
 		return remote && len(c.PinsvcListen) > 0
+	case ofEmbedded:
+		return c.IPFSNode == ""
 	case ofGateway:
 		return len(c.IPFSGatewayListen) > 0
 	}
@@ -68,6 +72,8 @@ func (s setting) canonical(c *Config) string {
 		return setOrEmpty(c.ClientCA != "")
 	case &c.GatewayDenylists:
 		return setOrEmpty(len(c.GatewayDenylists) > 0)
+	case &c.sourceGateways:
+		return joinSet(strings.Split(sourcegateway.List(c.sourceGateways).String(), ","))
 	case &c.SpreadBy: // the only list whose order matters
 		return strings.Join(c.SpreadBy, ",")
 	case &c.TrustedProxies, &c.WebhooksAllow:

@@ -38,6 +38,8 @@ func Conditions(each Source) (found []api.Condition) {
 		effect := "Clients get different responses from different peers"
 		if config.LeaderApplies(key) {
 			effect = "The leader's value applies, so an election can change it"
+		} else if key == "ipfs.source_gateways" {
+			effect = "Whether a pin finds its content depends on its holders"
 		}
 		found = append(found, alerts.Raise(api.Condition{Name: api.AlertSettingsDiffer, Subject: key,
 			Detail: fmt.Sprintf("the setting %s is %s. %s", key, describe(each, key), effect)})...)
