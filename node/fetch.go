@@ -108,6 +108,7 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 	defer f.tokens.Close()
 	f.sharded = pin.Sharding.Complete() && n.config.Elsewhere != nil
 	f.visitStored = o.visitFor(ctx, pin)
+	f.gateways = n.gatewaysFor(ctx, o, pin).NewReader(pin.Namespace, pin.Mode.MaxDepth() < 0)
 	if f.sizeLimit, f.maxSize, err = o.sizeLimits(ctx, n.config.PinMost, &pin); err != nil {
 		unprotect(false)
 		return withCause(ctx, err)
@@ -223,7 +224,6 @@ type fetch struct {
 
 func (f *fetch) run(ctx context.Context) error {
 	defer func() { f.progress(f.totals()) }()
-	f.gateways = f.node.gateways.NewReader(f.mode.MaxDepth() < 0)
 	defer f.gateways.Release()
 	f.pending, f.repeats = map[string]cid.Cid{}, map[string]int{}
 	if err := f.advance(ctx); err != nil || len(f.missing) == 0 {
@@ -247,7 +247,7 @@ func (f *fetch) run(ctx context.Context) error {
 		err := f.round(ctx, stalls == 0)
 		after, _ := f.walk.Progress()
 		if err == errNextRound {
-			if after > before {
+			if after > before && f.gateways.Any() {
 				stalls = 0
 			}
 			continue

@@ -9,11 +9,35 @@ import (
 
 	"github.com/ipfs/go-cid"
 
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/internal/peerfetch"
 )
 
-// memberAnswerTime is how long a silent member can delay the request to the gateways.
-const memberAnswerTime = time.Second
+// gatewaysFor returns the source gateways, or nil for a pin whose content the cluster is known to have stored. A
+// gateway must not learn its CIDs just because a holder is down.
+func (n *Node) gatewaysFor(ctx context.Context, o *openNode, pin api.Pin) *peerfetch.Gateways {
+	if !n.gateways.Any() || pin.ShardOf != "" || pin.Sharding.Complete() {
+		return nil
+	}
+	if pinned, err := o.hasRecord(ctx, pin.Cid.Cid, pin.Mode); pinned || err != nil {
+		return nil
+	}
+	return n.gateways
+}
+
+// askAllMembers searches until a member sends one of the blocks, all have denied having them, or ctx ends.
+func (n *Node) askAllMembers(ctx context.Context, wanted []cid.Cid) peerfetch.Finding {
+	if n.members == nil {
+		return peerfetch.Finding{Denied: true}
+	}
+	for pause := backoff.New(peerfetch.BitswapHeadStart, memberSearchDelay); ; {
+		found := n.members.Search(ctx, n.peers.memberIDs(), wanted, peerfetch.BitswapHeadStart)
+		if found.Block != nil || found.Denied || !pause.Wait(ctx) {
+			return found
+		}
+	}
+}
 
 // gatewaySearch asks the source gateways for the pending blocks of a silent bitswap session, which goes on
 // meanwhile. So a gateway that does not deliver delays nothing.
@@ -41,19 +65,15 @@ func (s *gatewaySearch) postpone() {
 	}
 }
 
-// start asks the gateways unless a member has one of the blocks. memberSearch then finds that member.
+// start asks the gateways once all members have denied having the blocks. If one has any, memberSearch finds it.
 func (s *gatewaySearch) start(ctx context.Context) {
 	f, found := s.fetch, make(chan cid.Cid, 1)
 	wanted := slices.Collect(maps.Values(f.pending))
 	ctx, s.cancel = context.WithCancel(ctx)
 	s.found = found
 	s.running.Go(func() {
-		if n := f.node; n.members != nil {
-			short, cancel := context.WithTimeout(ctx, memberAnswerTime)
-			defer cancel()
-			if n.members.Search(short, n.peers.memberIDs(), wanted, peerfetch.BitswapHeadStart).Block != nil {
-				return
-			}
+		if !f.node.askAllMembers(ctx, wanted).Denied {
+			return
 		}
 		if c := f.gateways.Find(ctx, wanted); c.Defined() {
 			found <- c

@@ -2,7 +2,9 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"net/http/httptest"
 	"path"
@@ -172,5 +174,89 @@ func TestSourceGatewayYieldsToBitswap(t *testing.T) {
 	}
 	if err := n.Fetch(ctx, g.pin, []peer.AddrInfo{info(origin)}, nil, nil); err != nil || len(missingBlocks(t, n, g.all)) > 0 {
 		t.Errorf("incomplete: %v", err)
+	}
+}
+
+func TestSourceGatewayObeysThePeersLimit(t *testing.T) {
+	g, c := newTestGateway(t), testConfig(t)
+	c.PinMost = 50_000
+	n := g.client(t, c)
+	for range 2 { // a retry stores nothing more
+		if err := n.Fetch(testContext(t), g.pin, nil, nil, nil); api.CodeOf(err) != api.CodeTooLarge || n.Stats().FetchedBytes > 50_201 {
+			t.Errorf("after %d bytes: %v", n.Stats().FetchedBytes, err)
+		}
+	}
+}
+
+func TestSourceGatewayObeysDenyRules(t *testing.T) {
+	g, c := newTestGateway(t), testConfig(t)
+	denied := g.all[2]
+	c.Denied = denying(t, "/ipfs/"+denied.Cid().String())
+	n := g.client(t, c)
+	if err := n.Fetch(testContext(t), dataPin(g.all[1].Cid()), nil, nil, nil); err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(n.RPC())
+	defer server.Close()
+	for _, b := range g.all[2:4] {
+		data, problem := post(t, server.URL+"/api/v0/block/get?arg="+b.Cid().String(), "", nil)
+		if (b == denied) != strings.Contains(problem, "denylist") || (b == denied) == slices.Equal(data, b.RawData()) {
+			t.Errorf("%s: %d bytes, %q", b.Cid(), len(data), problem)
+		}
+	}
+}
+
+func TestSourceGatewayLearnsOnlyWhatMembersLack(t *testing.T) {
+	t.Parallel()
+	g, ctx, c := newTestGateway(t), testContext(t), testConfig(t)
+	unanswered, shard, pinned, absent := dataPin(g.all[2].Cid()), dataPin(g.all[3].Cid()), dataPin(g.all[4].Cid()), dataPin(g.all[8].Cid())
+	shard.ShardOf = "layout"
+	c.Lend = func(_ context.Context, _ peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+		return func(yield func(blocks.Block, error) bool) {
+			if slices.Contains(wanted, unanswered.Cid.Cid) {
+				yield(nil, errors.New("overloaded"))
+			} else {
+				yield(nil, api.ErrNotFound) // it is down
+			}
+		}
+	}
+	n := g.client(t, c)
+	n.Peer([]peer.AddrInfo{{ID: "member"}})
+	if err := errors.Join(n.PutBlocks(ctx, g.all[4:5]), n.Pin(ctx, []api.Pin{pinned})); err != nil { // its leaves are lost
+		t.Fatal(err)
+	}
+	for name, pin := range map[string]api.Pin{"no answer": unanswered, "shard": shard, "repair": pinned} {
+		short, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+		err := n.Fetch(short, pin, nil, nil, nil)
+		if cancel(); g.requests.Swap(0) > 0 || err == nil {
+			t.Errorf("%s: the gateway was asked: %v", name, err)
+		}
+	}
+	if err := n.Fetch(ctx, absent, nil, nil, nil); err != nil {
+		t.Errorf("new content while a member is down: %v", err)
+	}
+}
+
+func TestSourceGatewayExplainsAStream(t *testing.T) {
+	t.Parallel()
+	g := newTestGateway(t)
+	ctx, cancel := context.WithCancel(testContext(t))
+	defer cancel()
+	g.lacks = func(*http.Request, blocks.Block) bool {
+		if g.requests.Load() > sourcegateway.Lookahead+1 { // the first request has failed
+			cancel()
+		}
+		return true
+	}
+	var wanted []cid.Cid
+	for _, b := range g.all[:2*sourcegateway.Lookahead] {
+		wanted = append(wanted, b.Cid())
+	}
+	var problems string
+	for _, err := range g.client(t, testConfig(t)).Stream(ctx, g.pin, nil)(ctx, wanted) {
+		problems += sourcegateway.Problems(err)
+	}
+	if problems != "source gateway 1 answered 404 Not Found" {
+		t.Errorf("%q", problems)
 	}
 }

@@ -104,7 +104,7 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 	defer requests.running.Wait()
 	search := memberSearch{fetch: f, enabled: rest == nil && again != nil}
 	defer search.running.Wait()
-	search.gateways = gatewaySearch{fetch: f, enabled: rest == nil && f.node.gateways.Any()}
+	search.gateways = gatewaySearch{fetch: f, enabled: rest == nil && f.gateways.Any()}
 	defer search.gateways.stop()
 	defer cancel()
 	defer f.requeue()

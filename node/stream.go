@@ -29,10 +29,14 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 		}
 	}
 	needed := make(chan struct{})
-	outside := n.gateways.NewFetcher(sync.OnceValue(func() exchange.Fetcher {
+	gateways := n.gatewaysFor(ctx, o, pin)
+	if pin.Sharding != nil && pin.Sharding.State == api.ShardsSplitting { // it reads whole copies or earlier shards
+		gateways = nil
+	}
+	outside := gateways.NewFetcher(pin.Namespace, sync.OnceValue(func() exchange.Fetcher {
 		close(needed)
 		return peerread.NewBitswapSession(ctx, o.bitswap)
-	}), sourcegateway.OrderOf(ctx))
+	}), n.askAllMembers, sourcegateway.OrderOf(ctx))
 	go func() {
 		defer done()
 		defer outside.Close()

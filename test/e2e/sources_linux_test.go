@@ -86,6 +86,8 @@ func TestMoveInFromAGateway(t *testing.T) {
 		}
 	}
 
+	requireSourceLimits(t, d, source)
+
 	// A limited depth needs single blocks, which exceed the gateway's rate.
 	d.Admin.Shell("cluster-ctl pin add --wait --max-depth 2 " + addToSource(t, source, 3, 25, 100))
 	if !strings.Contains(source.Requests(), " 429 ") {
@@ -98,20 +100,17 @@ func TestMoveInFromAGateway(t *testing.T) {
 	}
 }
 
-func TestStatusExplainsSourceGateways(t *testing.T) {
-	if sized(0, 1) == 0 {
-		t.Skip("it waits two minutes for fetches to fail; set FULL_SIZE=1")
-	}
-	t.Parallel()
-	d, source := deployWithSource(t, "")
-	whole, sharded := source.Shell("echo a | ipfs add -nQ"), source.Shell("echo b | ipfs add -nQ")
-	d.Alice.Shell("cluster-ctl pin add " + whole + "; cluster-ctl pin add --shard " + sharded)
-	for _, root := range []string{whole, sharded} {
-		status := d.Alice.Shell("until cluster-ctl status " + root + " >status; grep -q gateway status; do sleep 2; done; cat status")
-		if t.Log(status); strings.Contains(status, source.IP) ||
-			!strings.Contains(status, "source gateway 1 does not accept connections; source gateway 2 answered 404") {
-			t.Errorf("wrong status of %s", root)
-		}
+// requireSourceLimits checks that a quota stops a download, and that the gateway is not asked for denied or uploaded content.
+func requireSourceLimits(t *testing.T, d *fixture.Deployment, source *fixture.SourceGateway) {
+	t.Helper()
+	denied, large := addToSource(t, source, 4, 1, 100), addToSource(t, source, 5, 20, 10_000)
+	d.Admin.Shell("cluster-ctl deny add --reason test " + denied)
+	d.Alice.Shell("(! cluster-ctl pin add " + denied + " 2>&1) | grep denylist")
+	private := d.Alice.Shell("echo private >file; cluster-ctl add -Q --wait --replication 1 file")
+	d.Alice.Shell("cluster-ctl pin add --wait --replication 3 " + private)
+	d.NewCustomer("small", "--max-bytes", "50kB").Shell("(! cluster-ctl pin add --wait " + large + " 2>&1) | grep quota")
+	if asked := source.Requests(); strings.Contains(asked, denied) || strings.Contains(asked, private) {
+		t.Errorf("the gateway was asked for %s or %s", denied, private)
 	}
 }
 

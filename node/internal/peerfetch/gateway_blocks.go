@@ -25,8 +25,9 @@ const (
 // gatewayBlocks requests single blocks for one fetch, and records what each gateway answered. It is safe for
 // concurrent use.
 type gatewayBlocks struct {
-	all     *Gateways
-	running sync.WaitGroup
+	all       *Gateways
+	namespace string
+	running   sync.WaitGroup
 
 	mu      sync.Mutex
 	answers map[*gateway]*answers
@@ -36,6 +37,10 @@ type answers struct {
 	failure *gatewayError // the latest, or nil
 	block   cid.Cid       // that it concerns
 	refused dag.Recent
+
+	// These are not shared between fetches, because a CAR can fail for a block that the gateway lacks.
+	carFailures int
+	noCARUntil  time.Time
 }
 
 // blockRequest is the search for one block among the gateways.
@@ -106,7 +111,7 @@ func (s *gatewayBlocks) ask(ctx context.Context, g *gateway, c cid.Cid) blocks.B
 		return nil
 	}
 	s.record(g, c, errWaiting)
-	b, err := g.block(ctx, c)
+	b, err := g.block(ctx, s.namespace, c)
 	if err == nil {
 		s.record(g, c, nil)
 	} else if ctx.Err() == nil {
@@ -120,18 +125,41 @@ func (s *gatewayBlocks) ask(ctx context.Context, g *gateway, c cid.Cid) blocks.B
 func (s *gatewayBlocks) record(g *gateway, c cid.Cid, failure *gatewayError) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	a := s.answersOf(g)
+	if failure == nil && c != a.block || failure == errWaiting && a.failure != nil {
+		return
+	}
+	if a.failure, a.block = failure, c; failure != nil && failure.final {
+		a.refused.Visit(c)
+	}
+}
+
+// answersOf requires s.mu.
+func (s *gatewayBlocks) answersOf(g *gateway) *answers {
 	if s.answers == nil {
 		s.answers = map[*gateway]*answers{}
 	}
 	if s.answers[g] == nil {
 		s.answers[g] = &answers{refused: dag.Recent{Limit: refusedBlocks}}
 	}
-	a := s.answers[g]
-	if failure == nil && c != a.block || failure == errWaiting && a.failure != nil {
-		return
-	}
-	if a.failure, a.block = failure, c; failure != nil && failure.final {
-		a.refused.Visit(c)
+	return s.answers[g]
+}
+
+func (s *gatewayBlocks) servesCARs(g *gateway) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !time.Now().Before(s.answersOf(g).noCARUntil)
+}
+
+// recordCAR records whether a request for a CAR returned any block.
+func (s *gatewayBlocks) recordCAR(g *gateway, worked bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := s.answersOf(g)
+	if a.carFailures++; worked {
+		a.carFailures = 0
+	} else if a.carFailures >= maxCARFailures {
+		a.noCARUntil = time.Now().Add(gatewayBackoff)
 	}
 }
 

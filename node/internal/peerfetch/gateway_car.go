@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -39,8 +40,8 @@ func newCARStream(from *gateway, cancel context.CancelFunc) *carStream {
 }
 
 // download requests the DAG below root. It returns the number of blocks that it has queued.
-func (s *carStream) download(ctx context.Context, root cid.Cid) (int, error) {
-	body, err := s.from.get(ctx, root, formatCAR)
+func (s *carStream) download(ctx context.Context, namespace string, root cid.Cid) (int, error) {
+	body, err := s.from.get(ctx, namespace, root, formatCAR)
 	if err != nil {
 		return 0, err
 	}
@@ -53,11 +54,13 @@ func (s *carStream) download(ctx context.Context, root cid.Cid) (int, error) {
 }
 
 func (s *carStream) decode(ctx context.Context, body io.Reader) (count int, err error) {
-	sections, err := car.NewBlockReader(bufio.NewReaderSize(body, 64<<10), car.WithTrustedCAR(false),
+	limited := &io.LimitedReader{R: body, N: aheadBytes} // the header of a CARv2 can announce endless padding
+	sections, err := car.NewBlockReader(bufio.NewReaderSize(limited, 64<<10), car.WithTrustedCAR(false),
 		car.MaxAllowedHeaderSize(framingBytes), car.MaxAllowedSectionSize(MaxGatewayBlock+framingBytes))
 	if err != nil {
 		return 0, err
 	}
+	limited.N = math.MaxInt64
 	for ; ; count++ {
 		b, err := sections.Next()
 		switch {

@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/parse/retryafter"
 )
 
 const (
@@ -23,7 +24,7 @@ type gatewayError struct {
 	text  string    // follows "source gateway 1"
 	final bool      // asking for the same block again is pointless
 	until time.Time // end of the pause that the gateway asks for, if any
-	retry bool      // repeat the request after the pause
+	retry bool      // the pause applies to all requests, and this one is repeated after it
 }
 
 func (e *gatewayError) Error() string { return "the source gateway " + e.text }
@@ -67,28 +68,11 @@ func refusal(response *http.Response) *gatewayError {
 		e.final = code < http.StatusInternalServerError && code != http.StatusRequestTimeout
 		return e
 	}
-	pause, given := retryAfter(response.Header)
-	// A bare 503 may concern only this block, and repeating that request would keep all pins waiting.
-	e.until, e.retry = time.Now().Add(pause), given || code == http.StatusTooManyRequests
+	pause, given := retryafter.Parse(response.Header, time.Now())
+	// A bare 503 may concern only this block, so it must not keep other pins waiting.
+	e.until, e.retry = time.Now().Add(min(max(pause, minPause), maxPause)), given || code == http.StatusTooManyRequests
 	if given {
 		e.text += " and asks to wait until " + e.until.UTC().Format(time.RFC3339)
 	}
 	return e
-}
-
-// retryAfter reads the header as seconds or as a date. A date is compared with the gateway's own clock.
-func retryAfter(header http.Header) (pause time.Duration, given bool) {
-	text := header.Get("Retry-After")
-	if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds >= 0 {
-		return max(time.Duration(min(seconds, maxPause.Seconds())*float64(time.Second)), minPause), true
-	}
-	until, err := http.ParseTime(text)
-	if err != nil {
-		return minPause, false
-	}
-	now, err := http.ParseTime(header.Get("Date"))
-	if err != nil {
-		now = time.Now()
-	}
-	return min(max(until.Sub(now), minPause), maxPause), true
 }

@@ -29,6 +29,7 @@ const (
 // nothing. It is safe for concurrent use.
 type GatewayFetcher struct {
 	bitswap     func() exchange.Fetcher
+	members     func(context.Context, []cid.Cid) Finding
 	order       *sourcegateway.Order
 	probes      <-chan time.Time
 	usedBitswap atomic.Bool
@@ -37,10 +38,12 @@ type GatewayFetcher struct {
 	reader *GatewayReader
 }
 
-// NewFetcher returns a fetcher, which must be closed. It calls bitswap whenever it needs the session.
-func (g *Gateways) NewFetcher(bitswap func() exchange.Fetcher, order *sourcegateway.Order) *GatewayFetcher {
-	return &GatewayFetcher{bitswap: bitswap, order: order, probes: time.Tick(ProbeInterval),
-		turn: make(chan struct{}, 1), reader: g.NewReader(true)}
+// NewFetcher returns a fetcher, which must be closed. It calls bitswap whenever it needs the session. Unless a
+// gateway is already delivering the pin, it asks one only for blocks that members has denied.
+func (g *Gateways) NewFetcher(namespace string, bitswap func() exchange.Fetcher,
+	members func(context.Context, []cid.Cid) Finding, order *sourcegateway.Order) *GatewayFetcher {
+	return &GatewayFetcher{bitswap: bitswap, members: members, order: order, probes: time.Tick(ProbeInterval),
+		turn: make(chan struct{}, 1), reader: g.NewReader(namespace, true)}
 }
 
 // Close ends the use of gateways. The contexts of all requests must end too.
@@ -66,7 +69,7 @@ func (f *GatewayFetcher) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block,
 
 // GetBlocks implements exchange.Fetcher. Like bitswap, it waits for a block that nobody has until ctx ends.
 func (f *GatewayFetcher) GetBlocks(ctx context.Context, wanted []cid.Cid) (<-chan blocks.Block, error) {
-	if !f.reader.singles.all.Any() {
+	if !f.reader.Any() {
 		return f.bitswap().GetBlocks(ctx, wanted)
 	}
 	out := make(chan blocks.Block)
@@ -90,7 +93,7 @@ func (f *GatewayFetcher) fetch(ctx context.Context, missing []cid.Cid, out chan<
 		startGateways = time.After(BitswapPatience)
 	}
 	var fromBitswap <-chan blocks.Block
-	fromGateways := make(chan blocks.Block)
+	fromMembers, fromGateways := make(chan blocks.Block), make(chan blocks.Block)
 	for len(missing) > 0 && ctx.Err() == nil {
 		var b blocks.Block
 		select {
@@ -100,7 +103,8 @@ func (f *GatewayFetcher) fetch(ctx context.Context, missing []cid.Cid, out chan<
 		case <-startGateways:
 			startGateways = nil
 			wanted := slices.Clone(missing)
-			download.Go(func() { f.download(ctx, wanted, fromGateways) })
+			download.Go(func() { f.download(ctx, f.denied(ctx, wanted, fromMembers), fromGateways) })
+		case b = <-fromMembers:
 		case b = <-fromGateways:
 			f.order.Delivered(true)
 		case b = <-fromBitswap:
@@ -120,9 +124,24 @@ func (f *GatewayFetcher) fetch(ctx context.Context, missing []cid.Cid, out chan<
 	}
 }
 
+// denied returns the blocks for which the gateways may be asked, and sends those that members have to out.
+func (f *GatewayFetcher) denied(ctx context.Context, wanted []cid.Cid, out chan<- blocks.Block) []cid.Cid {
+	for len(wanted) > 0 && !f.order.Strict() {
+		found := f.members(ctx, slices.Clone(wanted))
+		if found.Denied {
+			break
+		}
+		if found.Block == nil || !send(ctx, out, found.Block) {
+			return nil
+		}
+		wanted = slices.DeleteFunc(wanted, found.Block.Cid().Equals)
+	}
+	return wanted
+}
+
 // download asks the gateways until they have sent all blocks or ctx ends.
 func (f *GatewayFetcher) download(ctx context.Context, wanted []cid.Cid, out chan<- blocks.Block) {
-	for pause := backoff.New(minMissBackoff, maxMissBackoff); ; {
+	for pause := backoff.New(minMissBackoff, maxMissBackoff); len(wanted) > 0; {
 		select {
 		case f.turn <- struct{}{}:
 		case <-ctx.Done():

@@ -36,8 +36,8 @@ const (
 )
 
 // block downloads and verifies one block.
-func (g *gateway) block(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	body, err := g.get(ctx, c, formatRaw)
+func (g *gateway) block(ctx context.Context, namespace string, c cid.Cid) (blocks.Block, error) {
+	body, err := g.get(ctx, namespace, c, formatRaw)
 	if err != nil {
 		return nil, err
 	}
@@ -64,34 +64,45 @@ func (g *gateway) block(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 }
 
 // get returns the body of a successful response. It waits as long as the gateway has asked any request to.
-func (g *gateway) get(ctx context.Context, c cid.Cid, format string) (*responseBody, error) {
+func (g *gateway) get(ctx context.Context, namespace string, c cid.Cid, format string) (*responseBody, error) {
 	for {
-		release, err := g.awaitTurn(ctx)
+		release, err := g.awaitTurn(ctx, namespace)
 		if err != nil {
 			return nil, err
 		}
 		body, err := g.send(ctx, c, format)
-		if release(); err == nil || !describe(err).retry {
-			return body, err
+		if release(); err == nil {
+			return body, nil
+		}
+		if failure := describe(err); !failure.retry {
+			backoff.Sleep(ctx, time.Until(failure.until))
+			return nil, err
 		}
 	}
 }
 
 // awaitTurn returns when a request may be sent.
-func (g *gateway) awaitTurn(ctx context.Context) (release func(), err error) {
+func (g *gateway) awaitTurn(ctx context.Context, namespace string) (release func(), err error) {
+	own := g.startsOf(namespace)
 	for ctx.Err() == nil && !g.removed.Load() {
 		select {
-		case g.starts <- struct{}{}:
+		case own <- struct{}{}:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
+		select {
+		case g.starts <- struct{}{}:
+		case <-ctx.Done():
+			<-own
+			return nil, ctx.Err()
+		}
+		free := sync.OnceFunc(func() { <-g.starts; <-own })
 		pause := g.paused()
 		if pause == nil {
-			free := sync.OnceFunc(func() { <-g.starts })
 			late := time.AfterFunc(startTime, free)
 			return func() { late.Stop(); free() }, nil
 		}
-		<-g.starts
+		free()
 		backoff.Sleep(ctx, time.Until(pause.until))
 	}
 	return nil, cmp.Or[error](ctx.Err(), errRemoved)
@@ -126,7 +137,9 @@ func (g *gateway) send(ctx context.Context, c cid.Cid, format string) (*response
 	}
 	defer body.close()
 	refused := refusal(body.response)
-	g.pauseFor(refused)
+	if refused.retry {
+		g.pauseFor(refused)
+	}
 	body.silence.Reset(startTime)
 	_, _ = io.CopyN(io.Discard, body.response.Body, 16<<10) // only so that the connection can be reused
 	return nil, refused

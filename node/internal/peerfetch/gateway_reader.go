@@ -45,9 +45,12 @@ type GatewayReader struct {
 
 // NewReader returns a reader, which must be released. Unless the pin is recursive it requests no CAR, because
 // gateways cannot limit its depth.
-func (g *Gateways) NewReader(recursive bool) *GatewayReader {
-	return &GatewayReader{singles: gatewayBlocks{all: g}, recursive: recursive}
+func (g *Gateways) NewReader(namespace string, recursive bool) *GatewayReader {
+	return &GatewayReader{singles: gatewayBlocks{all: g, namespace: namespace}, recursive: recursive}
 }
+
+// Any reports whether the reader has a gateway to ask.
+func (r *GatewayReader) Any() bool { return r.singles.all.Any() }
 
 // Release ends all requests and frees their blocks. The reader stays usable.
 func (r *GatewayReader) Release() {
@@ -129,7 +132,7 @@ func (r *GatewayReader) Get(ctx context.Context, c cid.Cid, upcoming func() []ci
 // openCAR starts a CAR if c is a child of the previous block.
 func (r *GatewayReader) openCAR(ctx context.Context, c cid.Cid) {
 	parent, from := r.parent, r.supplier
-	if r.parent = nil; parent == nil || from == nil || !r.recursive || r.waste >= 2*maxSkipBytes || !from.servesCARs() ||
+	if r.parent = nil; parent == nil || from == nil || !r.recursive || r.waste >= 2*maxSkipBytes || !r.singles.servesCARs(from) ||
 		!slices.Contains(r.singles.all.linksOf(parent), c) {
 		return
 	}
@@ -139,9 +142,9 @@ func (r *GatewayReader) openCAR(ctx context.Context, c cid.Cid) {
 	r.stream = stream
 	r.singles.running.Go(func() {
 		defer close(stream.blocks)
-		count, err := stream.download(ctx, root)
+		count, err := stream.download(ctx, r.singles.namespace, root)
 		if count > 0 || ctx.Err() == nil {
-			from.recordCAR(count > 0)
+			r.singles.recordCAR(from, count > 0)
 		}
 		if err != nil && ctx.Err() == nil {
 			r.singles.all.warn(from, describe(err))

@@ -20,8 +20,10 @@ import (
 const (
 	// requestsPerGateway limits the new requests to one gateway, and separately the single blocks in transit from it.
 	requestsPerGateway = 32
-	// gatewayBackoff is how long a gateway is asked last after another has delivered in its place, and how long it
-	// is asked only for single blocks after maxCARFailures in a row. It is also the interval of warnings.
+	// requestsPerNamespace leaves room for others while one customer pins many CIDs that the gateway lacks.
+	requestsPerNamespace = 24
+	// gatewayBackoff is how long a gateway is asked last after another has delivered in its place, and how long a
+	// fetch asks it only for single blocks after maxCARFailures in a row. It is also the interval of warnings.
 	gatewayBackoff = time.Minute
 	maxCARFailures = 3
 )
@@ -50,8 +52,7 @@ type gateway struct {
 	mu           sync.Mutex
 	pause        *gatewayError // the response with the latest end of a Retry-After, or nil
 	demotedUntil time.Time
-	carFailures  int
-	noCARUntil   time.Time
+	shares       map[string]chan struct{} // see startsOf
 	warned       time.Time
 }
 
@@ -107,7 +108,7 @@ func (g *Gateways) current() []*gateway {
 		if i := slices.IndexFunc(before, func(old *gateway) bool { return old.base.String() == base.String() }); i >= 0 {
 			g.all = append(g.all, before[i])
 		} else {
-			g.all = append(g.all, &gateway{base: base, client: g.client,
+			g.all = append(g.all, &gateway{base: base, client: g.client, shares: map[string]chan struct{}{},
 				starts: make(chan struct{}, requestsPerGateway), bodies: make(chan struct{}, requestsPerGateway)})
 		}
 	}
@@ -184,19 +185,12 @@ func (g *gateway) setDemoted(demoted bool) {
 	}
 }
 
-func (g *gateway) servesCARs() bool {
+// startsOf returns the semaphore for the new requests of one namespace.
+func (g *gateway) startsOf(namespace string) chan struct{} {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return !time.Now().Before(g.noCARUntil)
-}
-
-// recordCAR records whether a request for a CAR returned any block.
-func (g *gateway) recordCAR(worked bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.carFailures++; worked {
-		g.carFailures = 0
-	} else if g.carFailures >= maxCARFailures {
-		g.noCARUntil = time.Now().Add(gatewayBackoff)
+	if g.shares[namespace] == nil {
+		g.shares[namespace] = make(chan struct{}, requestsPerNamespace)
 	}
+	return g.shares[namespace]
 }

@@ -126,7 +126,7 @@ func noUpcoming() []cid.Cid { return nil }
 
 // readAll requires the entire tree.
 func (r *gatewayRig) readAll() {
-	reader := r.NewReader(true)
+	reader := r.NewReader("", true)
 	defer reader.Release()
 	walk, err := dag.NewWalk(r.root, -1)
 	r.check(err)
@@ -221,7 +221,7 @@ func TestFailingGateways(t *testing.T) {
 			r := newGatewayRig(t, fault, "odd")
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
-			reader := r.NewReader(true)
+			reader := r.NewReader("", true)
 			found := reader.Find(ctx, []cid.Cid{r.root})
 			reader.Release()
 			if got := reader.Problems(); found.Defined() || !strings.HasPrefix(got, "source gateway 1 "+want) ||
@@ -286,7 +286,7 @@ func TestGatewayRedirects(t *testing.T) {
 			}
 			return nil
 		}, "odd")
-		_, err := r.current()[0].block(t.Context(), r.root)
+		_, err := r.current()[0].block(t.Context(), "", r.root)
 		if followed && err != nil || !followed && (describe(err) != errRedirect || r.requests.Load() != 1) {
 			t.Errorf("%s: %v after %d requests", to, err, r.requests.Load())
 		}
@@ -295,7 +295,7 @@ func TestGatewayRedirects(t *testing.T) {
 
 func TestRemovedGatewayEndsItsCAR(t *testing.T) {
 	r := newGatewayRig(t, nil, "good")
-	reader, listed := r.NewReader(true), r.urls
+	reader, listed := r.NewReader("", true), r.urls
 	defer reader.Release()
 	for i, urls := range []sourcegateway.List{listed, listed, nil, listed} {
 		r.urls = urls
@@ -325,7 +325,7 @@ func TestBitswapTakesOverAStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, began := newGatewayRig(t, onCARs(stallingBody), "odd"), time.Now()
 		var order sourcegateway.Order
-		fetcher := r.NewFetcher(func() exchange.Fetcher { return bitswapOf{rig: r} }, &order)
+		fetcher := r.NewFetcher("", func() exchange.Fetcher { return bitswapOf{rig: r} }, noMemberHas, &order)
 		defer fetcher.Close()
 		for i, b := range r.below(r.root) {
 			if _, err := fetcher.GetBlock(t.Context(), b.Cid()); err != nil || order.Strict() != (i == 0) {
@@ -346,13 +346,96 @@ func FuzzGatewayCAR(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) { newGatewayRig(t, onCARs(answering(200, nil, data)), "odd").readAll() })
 }
 
-func FuzzRetryAfter(f *testing.F) {
-	for _, text := range []string{"0", "-1", "NaN", "Inf", "99999999999999999999", "Fri, 31 Dec 9999 23:59:59 GMT"} {
-		f.Add(text, "")
-	}
-	f.Fuzz(func(t *testing.T, text, date string) {
-		if pause, _ := retryAfter(http.Header{"Retry-After": {text}, "Date": {date}}); pause < minPause || pause > maxPause {
-			t.Error(pause)
+func noMemberHas(context.Context, []cid.Cid) Finding { return Finding{Denied: true} }
+
+func TestStreamWaitsForSlowMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newGatewayRig(t, nil, "good")
+		fetcher := r.NewFetcher("", func() exchange.Fetcher { return bitswapOf{rig: r} }, func(context.Context, []cid.Cid) Finding {
+			time.Sleep(time.Minute)
+			return Finding{Block: r.nodes[r.root]}
+		}, new(sourcegateway.Order))
+		defer fetcher.Close()
+		if _, err := fetcher.GetBlock(t.Context(), r.root); err != nil || r.requests.Load() > 0 {
+			t.Errorf("%d requests: %v", r.requests.Load(), err)
 		}
 	})
+}
+
+func TestMissingCIDsDelayNoOtherCustomer(t *testing.T) {
+	lost := merkledag.NewRawNode([]byte("lost")).Cid()
+	for name, fault := range map[string]gatewayFault{
+		"503": answering(503, nil, nil),
+		"silence": func(_ *gatewayRig, q *http.Request, _ *http.Response) error {
+			<-q.Context().Done()
+			return q.Context().Err()
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newGatewayRig(t, func(r *gatewayRig, q *http.Request, a *http.Response) error {
+				if path.Base(q.URL.Path) == lost.String() {
+					return fault(r, q, a)
+				}
+				return nil
+			}, "odd")
+			for range 500 {
+				go func() {
+					reader := r.NewReader("other", true)
+					defer reader.Release()
+					reader.Find(t.Context(), []cid.Cid{lost})
+				}()
+			}
+			synctest.Wait()
+			began := time.Now()
+			if r.readAll(); time.Since(began) > 0 {
+				t.Errorf("%s: waited %s", name, time.Since(began))
+			}
+		})
+	}
+}
+
+func TestFailedCARsAffectNoOtherPin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newGatewayRig(t, onCARs(answering(http.StatusGatewayTimeout, nil, nil)), "odd")
+		r.readAll()
+		r.fault = editedCAR(slices.Clone)
+		r.requests.Store(0)
+		if r.readAll(); r.requests.Load() != 2 {
+			t.Errorf("%d requests", r.requests.Load())
+		}
+	})
+}
+
+// repeating yields its data again and again.
+type repeating struct {
+	data []byte
+	sent int
+}
+
+func (e *repeating) Read(into []byte) (int, error) {
+	n := copy(into, e.data[e.sent%len(e.data):])
+	e.sent += n
+	return n, nil
+}
+
+func TestEndlessCARs(t *testing.T) {
+	r := newGatewayRig(t, nil)
+	header, padded := r.encode(nil), bytes.NewBuffer(slices.Clone(car.Pragma))
+	section := r.encode([]blocks.Block{merkledag.NewRawNode(make([]byte, 64<<10))})[len(header):]
+	_, err := car.NewHeader(1).WithDataPadding(1 << 50).WriteTo(padded)
+	r.check(err)
+	for name, start := range map[string][]byte{"blocks": header, "padding": padded.Bytes()} {
+		synctest.Test(t, func(t *testing.T) {
+			const limit = 32 << 20
+			var first sync.Once
+			rest := &repeating{data: section}
+			newGatewayRig(t, onCARs(func(_ *gatewayRig, _ *http.Request, a *http.Response) error {
+				first.Do(func() { a.Body = io.NopCloser(io.MultiReader(bytes.NewReader(start), io.LimitReader(rest, limit))) })
+				return nil
+			}), "odd").readAll()
+			if rest.sent == 0 || rest.sent == limit {
+				t.Errorf("%s: read %d bytes", name, rest.sent)
+			}
+		})
+	}
 }
