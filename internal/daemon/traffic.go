@@ -37,7 +37,8 @@ func (d *Daemon) openTraffic() []operation.Binding {
 	s.outbox = traffic.NewOutbox(traffic.OutboxDeps{Self: d.ID(), Counter: s.counter, FS: d.seams.FS, Path: filepath.Join(d.opts.Dir, trafficFile),
 		HandOver: d.handOverTraffic, Wall: d.now, Logger: d.loggerFor("traffic")})
 	s.collector = traffic.NewCollector(traffic.CollectorDeps{Pinset: d.state, Log: d.log, Barrier: d.cluster.Barrier, Members: d.members,
-		Up: func() []peer.ID { return slices.DeleteFunc(slices.Clone(d.members()), d.isMarkedDown) }, Take: d.takeTraffic, Wall: d.now})
+		Up: func() []peer.ID { return slices.DeleteFunc(slices.Clone(d.members()), d.isMarkedDown) }, Take: d.takeTraffic,
+		Wall: d.now, CheckClock: d.cluster.CheckClock})
 	return []operation.Binding{ops.TakeTraffic.Bind(s.outbox.Take), ops.CollectTraffic.Bind(operation.NoResponse(s.collector.Collect))}
 }
 

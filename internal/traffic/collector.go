@@ -50,6 +50,8 @@ type CollectorDeps struct {
 	// Take calls Outbox.Take on a member.
 	Take func(ctx context.Context, from peer.ID, committed uint64) (ops.TrafficBatch, error)
 	Wall func() time.Time
+	// CheckClock fails while the peers do not agree on Wall.
+	CheckClock func() error
 }
 
 // Collector moves the peers' counts into the pinset. It works only on the leader.
@@ -140,6 +142,9 @@ func (c *Collector) commit(ctx context.Context, batches map[peer.ID]ops.TrafficB
 	}
 	if len(lists) == 0 {
 		return 0, nil
+	}
+	if err := c.deps.CheckClock(); err != nil { // corrected would move right dates to a wrong day
+		return 0, err
 	}
 	counts := c.corrected(merged(lists...))
 	if err = c.beginRound(ctx, last, counts); err == nil {

@@ -191,6 +191,31 @@ func TestCountsKeepTheirDayUnlessTheClockIsWrong(t *testing.T) {
 	}
 }
 
+func TestCountsWaitWhileTheLeaderDoubtsItsClock(t *testing.T) {
+	w := newWorld(t, 1, "a")
+	w.serve("0", "a", 1)
+	w.save("0")
+	right := w.now
+	w.now, w.doubt = right.AddDate(-20, 0, 0), api.ErrConflict
+	if err := w.round(); !errors.Is(err, api.ErrConflict) {
+		t.Errorf("the round reports %v", err)
+	}
+	w.now, w.doubt = right, nil
+	w.check(w.round())
+	w.expect("a", 1)
+}
+
+func TestAnUnknownNamespaceIsForgotten(t *testing.T) {
+	w := newWorld(t, 1)
+	w.serve("0", "unknown", 1)
+	w.serve("0", api.DefaultNamespace, 1)
+	w.check(errors.Join(w.round(), w.round()))
+	w.expect(api.Unattributed, 1)
+	if accounts := w.peers["0"].deps.Counter.accounts; len(accounts) != 2 {
+		t.Errorf("want only default and the unattributed traffic, got %v", accounts)
+	}
+}
+
 func TestOldMonthsAreRemoved(t *testing.T) {
 	w := newWorld(t, 1, "a")
 	for range 60 {

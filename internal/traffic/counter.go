@@ -49,7 +49,7 @@ func (c *Counter) of(namespace string, s source) *atomic.Uint64 {
 	return &a.served[s]
 }
 
-// drain returns what was served since its last call, as counts of a day. It forgets removed namespaces.
+// drain returns what was served since its last call, as counts of a day. It forgets namespaces that do not exist.
 func (c *Counter) drain(day int64) (counts []ops.TrafficCount) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -60,7 +60,7 @@ func (c *Counter) drain(day int64) (counts []ops.TrafficCount) {
 		}
 		if a.drained = a.drained.plus(added); added != (amount{}) {
 			counts = append(counts, ops.TrafficCount{Namespace: p.namespace, Created: p.created, Day: day, Bytes: added})
-		} else if c.namespaces.NamespaceCreated(p.namespace) != p.created {
+		} else if !p.existsIn(c.namespaces) {
 			delete(c.accounts, p)
 		}
 	}

@@ -23,6 +23,7 @@ type world struct {
 	*recordtest.Log
 	t     testing.TB
 	now   time.Time
+	doubt error // about now
 	disk  vfs.FS
 	peers map[peer.ID]*Outbox
 	// propose, if set, decides what becomes of each proposal.
@@ -67,6 +68,7 @@ func (w *world) members() []peer.ID { return slices.Sorted(maps.Keys(w.peers)) }
 // leader returns a new leader, which knows only the pinset.
 func (w *world) leader() *Collector {
 	return NewCollector(CollectorDeps{Pinset: w.Pinset, Log: w, Barrier: w.Barrier, Members: w.members, Up: w.members, Wall: w.wall,
+		CheckClock: func() error { return w.doubt },
 		Take: func(ctx context.Context, from peer.ID, committed uint64) (ops.TrafficBatch, error) {
 			return w.peers[from].Take(ctx, committed)
 		}})
