@@ -200,8 +200,7 @@ func (i *Importer) Check() error {
 	}
 	i.total, i.export, i.tenants = summary.Pins, summary.Export, i.scope.tenants(summary.Tenants)
 	i.selectRecords(summary.Tenants.Records)
-	inScope := func(r backup.Record) bool { return i.scope.selects(r.Stored.Namespace) }
-	if i.scope.total() == 0 && !slices.ContainsFunc(i.records, inScope) && i.Replace {
+	if i.scope.total() == 0 && !slices.ContainsFunc(i.records, i.standsForPins) && i.Replace {
 		return errors.New("nothing was changed: the file has no pins, so --replace would remove every pin")
 	}
 	return nil

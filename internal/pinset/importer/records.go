@@ -34,6 +34,11 @@ func (i *Importer) selectRecords(all []state.Record) {
 	}
 }
 
+// standsForPins reports whether a record, such as a follow, lets --replace accept a file without pins.
+func (i *Importer) standsForPins(r backup.Record) bool {
+	return i.scope.selects(r.Stored.Namespace) && r.Stored.Kind != managed.TrafficKind
+}
+
 // planRecords checks that a cluster with a command version can store the records. A peer of an earlier
 // release reports version 0.
 func (i *Importer) planRecords(version uint32) error {
@@ -72,8 +77,12 @@ func (i *Importer) Denied() (cids []api.Cid) {
 }
 
 // recordsToSend omits, for a restore, the records that existed. One may be withdrawn while the content is sent.
+// A month of traffic is merged instead, because a single download creates it.
 func (i *Importer) recordsToSend() []backup.Record {
-	return slices.DeleteFunc(slices.Clone(i.records), func(r backup.Record) bool { return i.Snapshot && i.Exists(r.Stored.RecordKey) })
+	return slices.DeleteFunc(slices.Clone(i.records), func(r backup.Record) bool {
+		merges := r.Stored.Kind == managed.TrafficKind && r.Stored.Value != i.present.values[r.Stored.RecordKey]
+		return i.Snapshot && i.Exists(r.Stored.RecordKey) && !merges
+	})
 }
 
 // storeDenyRules stores the deny rules if they come first. storeRecords then finds them present.
