@@ -25,6 +25,7 @@ type Status struct {
 	Revision  uint64              `json:"revision"` // of the settings that it has applied
 	Overrides map[string]Override `json:"overrides,omitempty"`
 	Passwords map[string]uint16   `json:"passwords,omitempty"` // see Checksums
+	Hashed    []string            `json:"hashed,omitempty"`    // the users of Passwords that have a bcrypt hash
 }
 
 // Override is a peer's own value of a cluster-wide setting.
@@ -85,15 +86,36 @@ func overrideConditions(statuses map[string]Status) (found []api.Condition) {
 	return found
 }
 
-// passwordConditions returns an alert if a password that was changed may still work on some peer.
+// passwordConditions returns an alert if a password that was changed may still work on some peer. Hashes that
+// differ raise only a notice, because they can be of the same password.
 func passwordConditions(statuses map[string]Status) []api.Condition {
-	var problems []string
-	peers := map[string]map[uint16][]string{} // by user and checksum
+	problems := passwordDifferences(statuses, false)
 	for _, status := range statuses {
 		if o := status.Overrides[usersKey]; o.Differs && !o.Intended && o.Value != "" {
 			problems = append(problems, status.Name+" accepts its own passwords instead of the cluster's")
 		}
+	}
+	alert := api.Condition{Name: api.AlertPasswordsDiffer}
+	if len(problems) == 0 {
+		problems = passwordDifferences(statuses, true)
+		alert = api.Condition{Name: api.AlertSettingsDiffer, Subject: "password hashes",
+			Remedy: "Keep the users only in the cluster ('cluster-ctl config set'), give all peers the same hashes, or list http.users in cluster.may_differ."}
+	}
+	if slices.Sort(problems); len(problems) == 0 {
+		return nil
+	}
+	alert.Detail = join(problems, "; ", maxValues)
+	return alerts.Raise(alert)
+}
+
+// passwordDifferences describes each user whose checksum differs between peers.
+func passwordDifferences(statuses map[string]Status, withHashes bool) (problems []string) {
+	peers := map[string]map[uint16][]string{} // by user and checksum
+	for _, status := range statuses {
 		for user, sum := range status.Passwords {
+			if !withHashes && slices.Contains(status.Hashed, user) {
+				continue
+			}
 			if peers[user] == nil {
 				peers[user] = map[uint16][]string{}
 			}
@@ -110,8 +132,5 @@ func passwordConditions(statuses map[string]Status) []api.Condition {
 			problems = append(problems, fmt.Sprintf("the user %s has one password or hash %s", quote(user), join(groups, " and another ", maxValues)))
 		}
 	}
-	if slices.Sort(problems); len(problems) == 0 {
-		return nil
-	}
-	return alerts.Raise(api.Condition{Name: api.AlertPasswordsDiffer, Detail: join(problems, "; ", maxValues)})
+	return problems
 }

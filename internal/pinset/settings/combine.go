@@ -61,7 +61,8 @@ func ownKeys(own config.Config, sources map[string]string) map[string]string {
 	for _, r := range table {
 		switch source := sources[r.key]; {
 		case r.key == UsersKey && len(own.Users) == 0 && NeedsClusterUsers(own):
-		case source != "" && source != "default":
+		// An empty list of users opens the APIs, so it wins only if it is declared to be intended.
+		case source != "" && source != "default" && (r.key != UsersKey || len(own.Users) > 0 || slices.Contains(own.MayDiffer, UsersKey)):
 			found[r.key] = source
 		case shown(lines[r.key]) != shown(defaults[r.key]):
 			found[r.key] = "set on the peer"
@@ -92,6 +93,9 @@ func (c *Combined) FromCluster(key string) (config.Line, bool) {
 	return c.lines[key], c.lines[key].Source == clusterSource
 }
 
+// Overrides reports whether the peer ignores the cluster's value of a setting, or would if there were one.
+func (c *Combined) Overrides(key string) bool { return c.overrides[key].Reason != "" }
+
 // Origin reports whether the cluster's value of a list of origins is in use and has origin, and which
 // namespaces have it.
 func (c *Combined) Origin(key, origin string) (all bool, namespaces []string) {
@@ -119,6 +123,7 @@ func (c *Combined) Report(self peer.ID, clusterID string) map[string]string {
 	status := drift.Status{Peer: self.String(), Revision: c.Revision(), Overrides: c.overrides}
 	if _, compared := values[UsersKey]; compared {
 		status.Passwords = drift.Checksums(c.Config.Users, clusterID)
+		status.Hashed = slices.DeleteFunc(slices.Sorted(maps.Keys(c.Config.Users)), func(user string) bool { return !isHash(c.Config.Users[user]) })
 	}
 	return status.AddTo(values)
 }

@@ -155,10 +155,13 @@ func TestOwnSettingWins(t *testing.T) {
 		"replication.min=1": "1 4 ann [settings_differ:replication.min]",
 		"replication.max=2": "1 2 ann [settings_differ:replication.max settings_differ:replication.min]",
 		"http.users=ann:y":  "3 4 ann [settings_differ:http.users passwords_differ:]",
-		"http.users=":       "3 4  [settings_differ:http.users]",
+		"http.users=":       "3 4 ann []",
+		"http.users={}":     "3 4 ann []",
 		certificates:        "3 4  [settings_differ:http.users]",
 
 		"http.users=bob:y cluster.may_differ=http.users": "3 4 bob []",
+		"http.users= cluster.may_differ=http.users":      "3 4  []",
+		certificates + " http.users=":                    "3 4  [settings_differ:http.users]",
 		"http.users= http.cluster_users=true":            "3 4 ann []",
 		certificates + " http.cluster_users=true":        "3 4 ann []",
 	} {
@@ -173,6 +176,12 @@ func TestOwnPasswordsAreCompared(t *testing.T) {
 	same(t, "equal passwords", w.alerts(), "[]")
 	w.peers[1] = "http.users=ann:new"
 	same(t, "different passwords", w.alerts(), "[passwords_differ:]")
+	for i := range w.peers {
+		w.peers[1-i] = "http.users=ann:" + string(must(bcrypt.GenerateFromPassword([]byte("old"), bcrypt.MinCost)))
+		same(t, "one password in two forms", w.alerts(), "[settings_differ:password hashes]")
+	}
+	w.peers[0] = w.peers[1]
+	same(t, "equal hashes", w.alerts(), "[]")
 }
 
 func TestPeerThatIsDown(t *testing.T) {

@@ -88,10 +88,14 @@ func editUsers(users map[string]string, change api.SettingsChange) (string, erro
 	return string(encoded), err
 }
 
+func isHash(password string) bool {
+	return strings.HasPrefix(password, "$2a$") || strings.HasPrefix(password, "$2b$") || strings.HasPrefix(password, "$2y$")
+}
+
 // hashPassword keeps the old hash of an unchanged password, because a new one ends the user's sessions.
 func hashPassword(password, old string) (string, error) {
 	switch {
-	case strings.HasPrefix(password, "$2a$"), strings.HasPrefix(password, "$2b$"), strings.HasPrefix(password, "$2y$"): // parseUsers has checked it
+	case isHash(password): // parseUsers has checked it
 		return password, nil
 	case len(password) > maxPasswordBytes:
 		return "", invalid("%s: a password is too long; use at most %d bytes", UsersKey, maxPasswordBytes)
