@@ -98,6 +98,7 @@ type Daemon struct {
 	state         *state.Pinset
 	unpinned      *share.Unpinned
 	corruptPinset string // where a corrupt pinset was moved at startup, if any
+	emptyPinset   bool   // the pinset had applied nothing at startup
 	log           *consensus.Log
 	tracker       *pintracker.Tracker
 	scrubLink     packscrub.Link

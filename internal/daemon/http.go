@@ -90,6 +90,9 @@ func (d *Daemon) serveHTTP(g *worker.Group, serveAdmin func(context.Context) err
 		d.alertSources = append(d.alertSources, certificate.Conditions)
 	}
 	d.settings.Attach(shared.Auth, shared.Certificate)
+	if !d.opts.Seams.simulated() {
+		d.settings.SetUsersMarker(datadir.ClusterUsers(d.opts.Dir))
+	}
 	if err := d.openAPIs(g, shared); err != nil {
 		return errors.Join(err, g.Stop())
 	}

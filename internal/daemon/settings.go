@@ -50,20 +50,24 @@ func (d *Daemon) followSettings(ctx context.Context) {
 	}
 }
 
+// usersWait is how long a starting peer tries to learn whether the cluster's passwords have changed.
+const usersWait = 10 * time.Second
+
 // awaitSettings applies the latest settings before the APIs open. Without a leader, those in the pinset apply.
 func (d *Daemon) awaitSettings(ctx context.Context, failed <-chan error) error {
 	if d.auth == nil { // a simulated peer without APIs
 		return nil
 	}
 	d.setStage("getting the cluster-wide settings")
-	for {
+	for deadline := time.Now().Add(usersWait); ; {
 		current := false
 		if _, known := d.log.Leader(); known && (d.state.Version() >= api.SettingsSince || d.mayLackUsers()) {
 			bounded, cancel := context.WithTimeout(ctx, leaderContactTime)
 			current = d.barrier(bounded) == nil
 			cancel()
 		}
-		done := current || !d.mayLackUsers() // decided first, so that what is loaded is at least as new
+		retry := d.usesClusterUsers() && d.state.Version() >= api.SettingsSince && d.membership.Outside() == nil && time.Now().Before(deadline)
+		done := current || !retry && !d.mayLackUsers() // decided first, so that what is loaded is at least as new
 		if err := d.loadSettings(ctx); err != nil || done {
 			return err
 		}
@@ -78,11 +82,21 @@ func (d *Daemon) awaitSettings(ctx context.Context, failed <-chan error) error {
 	}
 }
 
-// mayLackUsers reports whether the APIs would open without credentials on a pinset that is still being filled,
-// after a join or a corruption.
+func (d *Daemon) usesClusterUsers() bool {
+	return d.auth.Policy().ExpectUsers && !d.settings.Combined().Overrides(settings.UsersKey)
+}
+
+// mayLackUsers reports whether the APIs would open without credentials, or with passwords of long ago, on a
+// pinset that is still being filled after a join or a loss.
 func (d *Daemon) mayLackUsers() bool {
-	_, listed, _ := d.state.Member(d.ID())
-	return (!listed || d.corruptPinset != "") && d.membership.Outside() == nil && !d.auth.Policy().Required()
+	switch _, listed, _ := d.state.Member(d.ID()); {
+	case d.membership.Outside() != nil:
+		return false
+	case d.usesClusterUsers():
+		return !listed || d.emptyPinset
+	default:
+		return (!listed || d.corruptPinset != "") && !d.auth.Policy().Required()
+	}
 }
 
 // storedOrigins returns the origins that the cluster and its namespaces have for an API.

@@ -38,6 +38,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 		return err
 	}
 	g.AtStop("pinset", d.state.Close)
+	d.emptyPinset = d.state.Applied() == 0
 	g.Go(worker.Essential("pinset-filter", d.state.Survey))
 	d.trust = swarm.NewTrust(d.ID(), d.state, d.opts.Cluster.Seeds, func(id peer.ID) netip.Prefix { return swarm.AddressOf(d.host, id) })
 	d.openShardIndex(g)

@@ -8,6 +8,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/settings"
 )
 
+// UsersMarker keeps across restarts whether the peer uses the cluster's users.
+type UsersMarker interface {
+	InUse() bool
+	Save(inUse bool) error
+}
+
+// SetUsersMarker applies what marker has stored, and keeps it current. Call it after Attach, before the APIs listen.
+func (s *Settings) SetUsersMarker(marker UsersMarker) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.marker, s.hadUsers = marker, marker.InUse()
+	s.combine()
+}
+
 // Combined returns the settings in use, including the cluster-wide ones. It takes no lock.
 func (s *Settings) Combined() *settings.Combined { return s.combined.Load() }
 
@@ -32,15 +46,35 @@ func (s *Settings) LoadCluster(ctx context.Context, from settings.Store) error {
 // The caller holds s.mu.
 func (s *Settings) combine() (changed []string) {
 	old, next := s.Combined(), settings.Combine(s.current, s.sources, s.cluster)
-	if s.guard != nil && !maps.Equal(old.Config.Users, next.Config.Users) { // Set forgets the failed logins
-		rules := s.guard.Policy().Config
-		rules.Users = next.Config.Users
-		// The leader refuses to remove users that a peer relies on, but its reports can be seconds old.
-		if _, inUse := old.FromCluster(settings.UsersKey); inUse && len(rules.Users) == 0 {
-			rules.ExpectUsers = true
+	if s.guard != nil {
+		rules, expect := s.guard.Policy().Config, s.expectsUsers(next)
+		if !maps.Equal(rules.Users, next.Config.Users) || rules.ExpectUsers != expect { // Set forgets the failed logins
+			rules.Users, rules.ExpectUsers = next.Config.Users, expect
+			s.guard.Set(rules)
 		}
-		s.guard.Set(rules)
+	}
+	s.publish(next)
+	return config.Changes(old.Config, next.Config)
+}
+
+// expectsUsers reports whether the APIs stay closed without users.
+func (s *Settings) expectsUsers(next *settings.Combined) bool {
+	return s.keepsClusterUsers(next) || settings.NeedsClusterUsers(next.Config)
+}
+
+// keepsClusterUsers is true from when the peer gets the cluster's users until it has a setting of its own. They can
+// vanish meanwhile: with the pinset, or because the leader allowed their removal on an outdated report.
+func (s *Settings) keepsClusterUsers(next *settings.Combined) bool {
+	_, inUse := next.FromCluster(settings.UsersKey)
+	return inUse || s.hadUsers && !next.Overrides(settings.UsersKey)
+}
+
+// publish makes next the settings in use. The caller holds s.mu.
+func (s *Settings) publish(next *settings.Combined) {
+	if s.hadUsers = s.keepsClusterUsers(next); s.marker != nil {
+		if err := s.marker.Save(s.hadUsers); err != nil { // the next change or start tries again
+			s.logger.Warn("cannot record whether this peer uses the cluster's users; check the data directory", "err", err)
+		}
 	}
 	s.combined.Store(next)
-	return config.Changes(old.Config, next.Config)
 }

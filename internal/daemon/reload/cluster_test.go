@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records/recordtest"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/settings"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
 // The APIs are never open while a peer moves from its own users to the cluster's, or loses those.
@@ -26,6 +27,8 @@ func TestUsersOfTheCluster(t *testing.T) {
 	own.Users = map[string]string{"ann": "own"}
 	s, guard := New(own, map[string]string{"http.users": "file"}, nil, nil, logger), auth.New(auth.Config{Users: own.Users}, logger)
 	s.Attach(guard, nil)
+	marker := datadir.ClusterUsers(t.TempDir())
+	s.SetUsersMarker(marker)
 	expect := func(password string, want api.Code) {
 		t.Helper()
 		r, got := httptest.NewRequest(http.MethodGet, "/", nil), api.Code("")
@@ -43,11 +46,30 @@ func TestUsersOfTheCluster(t *testing.T) {
 	expect("own", "")
 	expect("shared", api.CodeUnauthorized)
 
-	s.Reload(func() (config.Config, error) { return config.New(), nil })
+	reload := func(users string) {
+		loaded, err := config.Load("", func(string) (string, bool) { return "", false }, map[string]string{"http.users": users})
+		check(err)
+		s.Reload(func() (config.Config, error) { return loaded.Config, nil })
+		s.RecordSources(loaded)
+	}
+	reload("{}")
 	expect("own", api.CodeUnauthorized)
 	expect("shared", "")
 
 	check(table.Remove(t.Context(), "", "cluster"))
 	check(s.LoadCluster(t.Context(), store))
 	expect("shared", api.CodeUnavailable)
+	reload("{}")
+	expect("shared", api.CodeUnavailable)
+
+	// A restart, before the pinset is read.
+	s, guard = New(config.New(), nil, nil, nil, logger), auth.New(auth.Config{}, logger)
+	s.Attach(guard, nil)
+	s.SetUsersMarker(marker)
+	expect("shared", api.CodeUnavailable)
+
+	reload("ann:own")
+	if expect("own", ""); marker.InUse() {
+		t.Error("the marker outlasts the peer's switch to its own users")
+	}
 }

@@ -30,6 +30,8 @@ type Settings struct {
 
 	mu          sync.Mutex
 	cluster     settings.Stored
+	hadUsers    bool        // see keepsClusterUsers
+	marker      UsersMarker // stores hadUsers; may be nil
 	current     config.Config
 	sources     map[string]string       // source of each value in current, by key
 	guard       *auth.Authenticator     // nil until the APIs listen
@@ -95,13 +97,14 @@ func (s *Settings) apply(next config.Config) error {
 		}
 	}
 	if s.guard != nil {
+		rules.ExpectUsers = s.expectsUsers(combined)
 		s.guard.Set(rules)
 	}
 	if s.level != nil {
 		s.level.Set(logging.ParseLevel(merged.LogLevel))
 	}
 	s.current, s.sources = merged, sources
-	s.combined.Store(combined)
+	s.publish(combined)
 	s.logger.Info("settings reloaded",
 		"changed", config.Changes(old, merged), "need_a_restart", config.Changes(merged, next), "users", len(merged.Users))
 	return nil
