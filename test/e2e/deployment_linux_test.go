@@ -101,7 +101,7 @@ func TestDeploymentByHand(t *testing.T) {
 	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	begun := time.Now()
-	d := deployWithDomains(t)
+	d := fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), ClusterUsers: true, Domains: true})
 	fmt.Printf("Caddy: %s\nDNS records: %s\n", d.Caddy.IP, d.ZoneFile())
 	for _, m := range []*fixture.Machine{d.Admin.Machine, d.Alice.Machine, d.Bob.Machine, d.Outside.Machine,
 		d.Peers[0].Machine, d.Peers[1].Machine, d.Peers[2].Machine, d.NewPeer("spare").Machine} {

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,18 +17,19 @@ const settingsShell = `set -x
 	status() { want=$1; shift; test "$(curl -q -s -o body -D headers -w '%{http_code}' "$@")" = "$want" || { cat headers body; return 1; }; }
 	everywhere() { for _ in 1 2 3; do status "$@"; done; }
 	refused() { want=$1; shift; if "$@" >refusal 2>&1; then return 1; fi; cat refusal; grep -q -- "$want" refusal; }
-	soon() { for _ in $(seq 120); do "$@" && return; sleep 0.5; done; return 1; }
+	soon() { for _ in $(seq 40); do "$@" && return; sleep 2; done; return 1; }
 	confirmed() { cluster-ctl --enc json config get >settings && ! grep pending settings; }
-	config() { cluster-ctl config "$@"; soon confirmed; }
+	config() { cluster-ctl --enc json config "$@" >settings; ! grep pending settings || soon confirmed; }
 	`
 
 func TestClusterWideSettings(t *testing.T) {
 	t.Parallel()
-	d := deploy(t, "CLUSTER_IPFS_GATEWAY_ROUTING=true")
+	d := fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), ClusterUsers: true,
+		Env: []string{"CLUSTER_IPFS_GATEWAY_ROUTING=true"}})
 	changeDefaults(d)
 	changeOrigins(d)
-	moveUsersToTheCluster(d)
 	changePassword(d)
+	useOwnUsers(d.Peers[2])
 	startWithClusterUsers(t, d)
 	for _, p := range d.Peers {
 		if log := p.Log(); strings.Contains(log, "hunter") || strings.Contains(log, "$2a$") {
@@ -82,23 +84,17 @@ func changeOrigins(d *fixture.Deployment) {
 		cluster-ctl --namespace alice config get restapi.origins | grep ` + app)
 }
 
-func dropOwnUsers(p *fixture.Peer) {
-	p.Env = slices.DeleteFunc(p.Env, func(variable string) bool { return strings.HasPrefix(variable, "CLUSTER_HTTP_USERS=") })
-}
-
-func moveUsersToTheCluster(d *fixture.Deployment) {
-	d.Peers[0].Shell(settingsShell + `
-		printf '\xef\xbb\xbf%s\r\n' $CLUSTER_CREDENTIALS >users
-		cluster-ctl config set --file users http.users 2>&1 | grep 'peer1 uses its own http.users'
+// useOwnUsers stores users through a peer that has its own, as after a lost password or before a move to the
+// cluster's users. The peer's next start is without them.
+func useOwnUsers(p *fixture.Peer) {
+	p.Env = append(p.Env, "CLUSTER_HTTP_USERS=rescue:hunter3,"+fixture.AdminUser+":"+fixture.AdminPassword)
+	p.Restart()
+	p.Env = p.Env[:len(p.Env)-1]
+	p.Shell(settingsShell + `
+		printf '\xef\xbb\xbf%s\r\nann:hunter2\r\n' $CLUSTER_CREDENTIALS >users
 		soon refused 'passwords' cluster-ctl health check
+		cluster-ctl --basic-auth rescue:hunter3 config set --file users http.users 2>&1 | grep 'peer2 uses its own http.users'
 		cluster-service config show 2>&1 | grep 'http.users: this peer uses its own'`)
-	for _, p := range d.Peers {
-		dropOwnUsers(p)
-		p.Env = append(p.Env, "CLUSTER_HTTP_CLUSTER_USERS=true")
-		p.Restart()
-	}
-	d.WaitHealthy()
-	d.Peers[0].Shell(settingsShell + `cluster-service config show | grep '^http.users .* cluster '; soon cluster-ctl health check`)
 }
 
 func changePassword(d *fixture.Deployment) {
@@ -136,15 +132,25 @@ func startWithClusterUsers(t *testing.T, d *fixture.Deployment) {
 	d.Peers[2].Stop()
 	d.Peers[0].Shell(`cluster-ctl config unset http.users.ann 2>&1 | grep 'not confirmed by.*peer2'`)
 	start(d.Peers[2])
+	d.Peers[2].Shell(settingsShell + `cluster-service config show | grep '^http.users .* cluster '; soon cluster-ctl health check`)
 
 	joined := d.NewPeer("peer3")
-	dropOwnUsers(joined)
+	joined.Env = slices.DeleteFunc(joined.Env, func(variable string) bool { return variable == "CLUSTER_HTTP_CLUSTER_USERS=true" })
 	joined.Env = append(joined.Env, "CLUSTER_HTTP_INSECURE=true") // only the cluster's users close it
 	joined.Run("cluster-service", "join", d.Peers[0].Run("cluster-service", "token", "create"))
 	start(joined)
+	joined.Kill()
 
 	for _, p := range d.Peers {
 		p.Kill()
 	}
+	// Without its pinset and a leader, the peer does not know the users. It must not open, nor accept ann's old password.
+	joined.Shell(settingsShell + `
+		rm -r $CLUSTER_DIR/state
+		cluster-service daemon >log 2>&1 &
+		trap "kill -9 $!; wait" EXIT
+		soon grep -q 'possibly stale pinset' log
+		status 401 localhost:9094/pins
+		status 503 -u ann:hunter2 localhost:9094/pins`)
 	start(d.Peers[0])
 }
