@@ -80,7 +80,7 @@ func (g *testGateway) client(t *testing.T, c Config) *Node {
 	}
 	ended := make(chan error, 1)
 	go func() {
-		ended <- n.Run(sourcegateway.WithList(t.Context(), func() sourcegateway.List { return []string{server.URL} }))
+		ended <- n.Run(sourcegateway.WithList(t.Context(), sourcegateway.List{server.URL}))
 	}()
 	select {
 	case <-n.Ready():

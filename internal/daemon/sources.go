@@ -5,12 +5,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 )
 
-// sourceGateways returns the function through which the node reads ipfs.source_gateways.
-func (d *Daemon) sourceGateways() func() sourcegateway.List {
-	list := sourceGatewaysOf(d.opts.Config)
-	return func() sourcegateway.List { return list }
-}
-
 // sourceGatewaysOf finds the setting by its type, because package config exports no field for it.
 func sourceGatewaysOf(c config.Config) sourcegateway.List {
 	for _, line := range (config.Effective{Config: c}).Lines() {

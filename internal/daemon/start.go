@@ -87,7 +87,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 func (d *Daemon) startCore(g *worker.Group) error {
 	g.Start("node", func(ctx context.Context) error {
 		ctx = diskformat.With(ctx, d.state)
-		ctx = sourcegateway.WithList(ctx, d.sourceGateways())
+		ctx = sourcegateway.WithList(ctx, sourceGatewaysOf(d.opts.Config))
 		return d.node.Run(packscrub.WithLink(nodeseam.With(ctx, d.seams.Embedded), &d.scrubLink))
 	})
 	g.Start("log", d.log.Run)

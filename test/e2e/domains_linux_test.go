@@ -10,16 +10,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
-func deployWithDomains(t testing.TB) *fixture.Deployment {
-	t.Helper()
-	return fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), Domains: true})
-}
-
 // With the commands of docs/guides/sites.md, the shipped Caddyfile gets a certificate for a customer's domain, also
 // without a leader, and for no other domain that points to the site.
 func TestDomainsWithAutomaticTLS(t *testing.T) {
 	t.Parallel()
-	d := deployWithDomains(t)
+	d := fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), Domains: true})
 	carol := d.NewCustomerWithScopes("carol", "read,add,pin,unpin,name")
 	name := carol.Run("cluster-ctl", "name", "create", "www", "-Q")
 	var records []string

@@ -85,14 +85,13 @@ func Parse(text string) (*url.URL, error) {
 
 type listKey struct{}
 
-// WithList returns a context that makes Node.Run fetch from the gateways that list returns. The node calls list
-// for each block, from any goroutine, so it must be cheap. A slice that it has returned must not change.
-func WithList(ctx context.Context, list func() List) context.Context {
+// WithList returns a context that makes Node.Run fetch from the listed gateways.
+func WithList(ctx context.Context, list List) context.Context {
 	return context.WithValue(ctx, listKey{}, list)
 }
 
-// ListOf returns the function in ctx, or nil.
-func ListOf(ctx context.Context) func() List {
-	list, _ := ctx.Value(listKey{}).(func() List)
+// ListOf returns the list in ctx, or nil.
+func ListOf(ctx context.Context) List {
+	list, _ := ctx.Value(listKey{}).(List)
 	return list
 }

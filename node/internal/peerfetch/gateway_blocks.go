@@ -164,7 +164,7 @@ func (s *gatewayBlocks) recordCAR(g *gateway, worked bool) {
 }
 
 func (s *gatewayBlocks) problems() string {
-	listed := s.all.current()
+	listed := s.all.listed()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var texts []string

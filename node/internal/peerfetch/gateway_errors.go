@@ -32,7 +32,6 @@ func (e *gatewayError) Error() string { return "the source gateway " + e.text }
 var (
 	errWaiting    = &gatewayError{text: "has not answered yet"}
 	errSilent     = &gatewayError{text: "sent nothing for " + gatewayTimeout.String()}
-	errRemoved    = &gatewayError{text: "is no longer listed"}
 	errRedirect   = &gatewayError{text: "redirects to another address, which the operator must list instead", final: true}
 	errWrongData  = &gatewayError{text: "sent data that does not match the CID; it must support ?format=raw", final: true}
 	errLargeBlock = &gatewayError{text: "sent more than 2 MiB for one block; it must support ?format=raw", final: true}

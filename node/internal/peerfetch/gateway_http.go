@@ -2,7 +2,6 @@ package peerfetch
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -84,7 +83,7 @@ func (g *gateway) get(ctx context.Context, namespace string, c cid.Cid, format s
 // awaitTurn returns when a request may be sent.
 func (g *gateway) awaitTurn(ctx context.Context, namespace string) (release func(), err error) {
 	own := g.startsOf(namespace)
-	for ctx.Err() == nil && !g.removed.Load() {
+	for ctx.Err() == nil {
 		select {
 		case own <- struct{}{}:
 		case <-ctx.Done():
@@ -105,7 +104,7 @@ func (g *gateway) awaitTurn(ctx context.Context, namespace string) (release func
 		free()
 		backoff.Sleep(ctx, time.Until(pause.until))
 	}
-	return nil, cmp.Or[error](ctx.Err(), errRemoved)
+	return nil, ctx.Err()
 }
 
 func (g *gateway) send(ctx context.Context, c cid.Cid, format string) (*responseBody, error) {

@@ -105,9 +105,6 @@ func (r *GatewayReader) StartAt(parent blocks.Block, missing []cid.Cid) {
 // Get returns a block, or nil if no gateway sends it or ctx ends. It may call upcoming for the missing blocks
 // that follow c and its descendants, at most sourcegateway.Lookahead.
 func (r *GatewayReader) Get(ctx context.Context, c cid.Cid, upcoming func() []cid.Cid) blocks.Block {
-	if listed := r.singles.all.current(); r.stream != nil && !slices.Contains(listed, r.stream.from) {
-		r.closeCAR()
-	}
 	if r.openCAR(ctx, c); r.stream.mayBring(c) && secureHash(c) {
 		if b := r.fromCAR(ctx, c); b != nil {
 			r.drop(c)

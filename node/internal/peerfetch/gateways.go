@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -34,20 +33,15 @@ type Gateways struct {
 	client   *http.Client
 	logger   *slog.Logger
 	decoding sync.Mutex // decoding a large block takes many times its size
-
-	mu     sync.Mutex
-	list   func() sourcegateway.List // nil after Close
-	listed sourcegateway.List
-	all    []*gateway
+	all      []*gateway // in the operator's order
 }
 
 // gateway is one entry of the list.
 type gateway struct {
-	base    *url.URL // may contain credentials
-	client  *http.Client
-	starts  chan struct{} // semaphore; see awaitTurn
-	bodies  chan struct{} // semaphore for reading single blocks
-	removed atomic.Bool   // from the list
+	base   *url.URL // may contain credentials
+	client *http.Client
+	starts chan struct{} // semaphore; see awaitTurn
+	bodies chan struct{} // semaphore for reading single blocks
 
 	mu           sync.Mutex
 	pause        *gatewayError // the response with the latest end of a Retry-After, or nil
@@ -56,9 +50,9 @@ type gateway struct {
 	warned       time.Time
 }
 
-// NewGateways returns the gateways that list names at any time, or nil if list is nil.
-func NewGateways(list func() sourcegateway.List, logger *slog.Logger) *Gateways {
-	if list == nil {
+// NewGateways returns the listed gateways, or nil if there are none.
+func NewGateways(list sourcegateway.List, logger *slog.Logger) *Gateways {
+	if len(list) == 0 {
 		return nil
 	}
 	transport := &http.Transport{
@@ -67,53 +61,29 @@ func NewGateways(list func() sourcegateway.List, logger *slog.Logger) *Gateways 
 		DialContext: (&net.Dialer{Timeout: gatewayTimeout}).DialContext, ForceAttemptHTTP2: true,
 		TLSHandshakeTimeout: gatewayTimeout, HTTP2: &http.HTTP2Config{SendPingTimeout: gatewayTimeout},
 	}
-	return &Gateways{list: list, logger: logger, client: &http.Client{Transport: transport, CheckRedirect: checkRedirect}}
-}
-
-// Close drops the list, which may refer to the entire peer, and the idle connections.
-func (g *Gateways) Close() {
-	if g == nil {
-		return
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.list = nil
-	g.client.CloseIdleConnections()
-}
-
-// Any reports whether a gateway is listed.
-func (g *Gateways) Any() bool { return len(g.current()) > 0 }
-
-// current returns the gateways in the operator's order. One that stays listed keeps its state.
-func (g *Gateways) current() []*gateway {
-	if g == nil {
-		return nil
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.list == nil {
-		return nil
-	}
-	listed := g.list()
-	if slices.Equal(listed, g.listed) {
-		return g.all
-	}
-	before := g.all
-	g.listed, g.all = listed, nil
-	for _, text := range listed {
-		base, err := sourcegateway.Parse(text)
-		if err != nil { // the settings have been validated
-			continue
-		}
-		if i := slices.IndexFunc(before, func(old *gateway) bool { return old.base.String() == base.String() }); i >= 0 {
-			g.all = append(g.all, before[i])
-		} else {
+	g := &Gateways{logger: logger, client: &http.Client{Transport: transport, CheckRedirect: checkRedirect}}
+	for _, text := range list {
+		if base, err := sourcegateway.Parse(text); err == nil { // the settings have been validated
 			g.all = append(g.all, &gateway{base: base, client: g.client, shares: map[string]chan struct{}{},
 				starts: make(chan struct{}, requestsPerGateway), bodies: make(chan struct{}, requestsPerGateway)})
 		}
 	}
-	for _, old := range before {
-		old.removed.Store(!slices.Contains(g.all, old))
+	return g
+}
+
+// Close closes the idle connections.
+func (g *Gateways) Close() {
+	if g != nil {
+		g.client.CloseIdleConnections()
+	}
+}
+
+// Any reports whether a gateway is listed.
+func (g *Gateways) Any() bool { return len(g.listed()) > 0 }
+
+func (g *Gateways) listed() []*gateway {
+	if g == nil {
+		return nil
 	}
 	return g.all
 }
@@ -121,7 +91,7 @@ func (g *Gateways) current() []*gateway {
 // ranked returns the gateways in the order in which to ask them.
 func (g *Gateways) ranked() []*gateway {
 	var first, last []*gateway
-	for _, one := range g.current() {
+	for _, one := range g.listed() {
 		if one.demoted() || one.paused() != nil {
 			last = append(last, one)
 		} else {
@@ -140,7 +110,7 @@ func (g *Gateways) warn(one *gateway, failure *gatewayError) {
 	}
 	one.mu.Unlock()
 	if due {
-		g.logger.Warn("a request to a source gateway failed", "gateway", slices.Index(g.current(), one)+1,
+		g.logger.Warn("a request to a source gateway failed", "gateway", slices.Index(g.listed(), one)+1,
 			"host", one.base.Host, "problem", failure.text)
 	}
 }

@@ -53,7 +53,7 @@ func newGatewayRig(t testing.TB, fault gatewayFault, hosts ...string) *gatewayRi
 	for _, host := range hosts {
 		r.urls = append(r.urls, "https://me:SECRET@"+host+"?token=SECRET")
 	}
-	r.Gateways = NewGateways(func() sourcegateway.List { return r.urls }, slog.New(slog.NewTextHandler(&r.log, nil)))
+	r.Gateways = NewGateways(r.urls, slog.New(slog.NewTextHandler(&r.log, nil)))
 	r.client.Transport, r.root = r, r.grow(3).Cid()
 	return r
 }
@@ -286,21 +286,9 @@ func TestGatewayRedirects(t *testing.T) {
 			}
 			return nil
 		}, "odd")
-		_, err := r.current()[0].block(t.Context(), "", r.root)
+		_, err := r.listed()[0].block(t.Context(), "", r.root)
 		if followed && err != nil || !followed && (describe(err) != errRedirect || r.requests.Load() != 1) {
 			t.Errorf("%s: %v after %d requests", to, err, r.requests.Load())
-		}
-	}
-}
-
-func TestRemovedGatewayEndsItsCAR(t *testing.T) {
-	r := newGatewayRig(t, nil, "good")
-	reader, listed := r.NewReader("", true), r.urls
-	defer reader.Release()
-	for i, urls := range []sourcegateway.List{listed, listed, nil, listed} {
-		r.urls = urls
-		if b := reader.Get(t.Context(), r.below(r.root)[i].Cid(), noUpcoming); (b != nil) != (urls != nil) {
-			t.Errorf("block %d with the gateways %v: %v", i, urls, b)
 		}
 	}
 }
