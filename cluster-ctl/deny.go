@@ -1,9 +1,6 @@
 package main
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"io"
 
@@ -37,6 +34,12 @@ func withAddress(action func(*cli.Context, reported.Address) error) cli.ActionFu
 	}
 }
 
+// givenCid reports whether the argument is a CID, as in scripts for releases that took nothing else.
+func givenCid(c *cli.Context, address reported.Address) bool {
+	_, err := api.ParseCid(c.Args().First())
+	return err == nil && address.Cid().Defined()
+}
+
 // denyTarget resolves the command's argument. A CID needs no request, so it works with peers of every release.
 func (p *program) denyTarget(c *cli.Context, address reported.Address) (api.DenyTarget, error) {
 	if id := address.Cid(); id.Defined() {
@@ -60,45 +63,6 @@ func denyLsCommand(p *program) *cli.Command {
 	})
 }
 
-func denyRmCommand(p *program) *cli.Command {
-	return &cli.Command{
-		Name:      "rm",
-		Usage:     "Remove the rule that denies a CID, URL, name, domain or path",
-		ArgsUsage: "ADDRESS",
-		Description: "Content that is still stored is served again. Removed pins do not return. For an entire site, it removes the rules " +
-			"of the name and of what that points to now.\n\nExample:\n  cluster-ctl deny rm CID",
-		Action: withAddress(p.allowAddress),
-	}
-}
-
-// allowAddress removes the rule of a name even if the name no longer resolves.
-func (p *program) allowAddress(c *cli.Context, address reported.Address) error {
-	target, err := p.denyTarget(c, address)
-	removedName := false
-	if name := cmp.Or(target.Name, address.Name()); name != "" {
-		err := p.removeDenyRule(c.Context, reported.RuleCid(name), name)
-		if removedName = err == nil; err != nil && !errors.Is(err, api.ErrNotFound) {
-			return err
-		}
-	}
-	if err == nil {
-		if err = p.removeDenyRule(c.Context, target.Cid, target.Cid.String()); !errors.Is(err, api.ErrNotFound) {
-			return err
-		}
-	}
-	if removedName {
-		p.Notef("removed no rule for the site's content: %v", err)
-		return nil
-	}
-	return err
-}
-
-func (p *program) removeDenyRule(ctx context.Context, id api.Cid, what string) error {
-	return printResult(&p.Screen, map[string]api.Cid{"removed": id}, p.cluster.RemoveDenyRule(ctx, id), func(w io.Writer, _ map[string]api.Cid) {
-		fmt.Fprintf(w, "removed the deny rule for %s\n", what)
-	})
-}
-
 func denyUnpinCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "unpin",
@@ -119,6 +83,8 @@ func denyUnpinCommand(p *program) *cli.Command {
 			run, summary := p.cluster.RemoveClaims, "claims removed"
 			if c.Bool("dry-run") {
 				run, summary = p.cluster.Claimants, "claims that would be removed"
+			} else if err := p.refuseMoved(c.Context, target); err != nil {
+				return err
 			}
 			found, err := run(c.Context, target.Cid)
 			if err == nil && found.Rule == nil {

@@ -60,14 +60,14 @@ func (p *program) denyAddress(c *cli.Context, address reported.Address) (err err
 			return err
 		}
 	}
-	// A script that denies CIDs expects one line for each, and no delay.
-	_, notCid := api.ParseCid(c.Args().First())
-	scripted := notCid == nil && address.Cid().Defined() && !dryRun && p.Width() == 0
-	p.findCustomers(c.Context, &d, scripted)
+	// A script that denies CIDs expects only the rule, and no delay even on a terminal.
+	quick := givenCid(c, address) && !dryRun
+	if quick && p.Width() == 0 {
+		return show.One(&p.Screen, *d.DenyRule, show.DenyRule)
+	}
+	p.findCustomers(c.Context, &d, quick)
 	return show.One(&p.Screen, d, func(w io.Writer, d denial) {
-		if d.writeRules(w); scripted {
-			w = p.Err
-		}
+		d.writeRules(w)
 		d.writeCustomers(w)
 	})
 }
@@ -83,17 +83,27 @@ func (p *program) addDenyRules(ctx context.Context, d *denial, reason string) er
 			return err
 		}
 	}
-	rule, err := p.cluster.Deny(ctx, d.Target.Cid, reason)
-	if d.DenyRule = &rule; err != nil && d.NameRule != nil {
+	switch rule, err := p.cluster.Deny(ctx, d.Target.Cid, p.withOrigin(ctx, reason, d.Target)); {
+	case err == nil:
+		d.DenyRule = &rule
+	case d.NameRule == nil:
+		return err
+	case api.CodeOf(err) == api.CodeInvalid: // the site is empty
+		p.Notef("denied only the name: %v", err)
+	default:
 		return fmt.Errorf("denied the name %s, but not its content: %w", d.Target.Name, err)
 	}
-	return err
+	return nil
 }
 
 // findCustomers cannot fail the command, because the rules are in effect.
 func (p *program) findCustomers(ctx context.Context, d *denial, quick bool) {
 	search := claimSearch{p: p, target: d.Target, quick: quick, limit: denySearchTime}
 	d.Claims, d.Namespaces = []api.Claimant{}, append([]string{}, d.Target.Owners...)
+	if d.DenyRule == nil && d.NameRule != nil { // unrelated customers pin empty content
+		d.Complete = true
+		return
+	}
 	for claim, err := range search.claims(ctx) {
 		if err != nil {
 			p.Notef("cannot list all pins with this content: %v", err)
@@ -106,14 +116,16 @@ func (p *program) findCustomers(ctx context.Context, d *denial, quick bool) {
 }
 
 func (d denial) writeRules(w io.Writer) {
-	if d.DenyRule == nil {
+	if d.DenyRule == nil && d.NameRule == nil {
 		fmt.Fprintf(w, "would deny %s\n", d.Target.Cid)
 		if d.Target.Name != "" {
 			fmt.Fprintf(w, "would deny %s\n", show.Name(d.Target.Name))
 		}
 		return
 	}
-	show.DenyRule(w, *d.DenyRule)
+	if d.DenyRule != nil {
+		show.DenyRule(w, *d.DenyRule)
+	}
 	if d.NameRule != nil {
 		show.DenyRule(w, *d.NameRule)
 	}
@@ -127,7 +139,10 @@ func (d denial) writeCustomers(w io.Writer) {
 		show.Claimant(w, claim)
 	}
 	fmt.Fprintf(w, "customers: %s\n", cmp.Or(show.Name(strings.Join(d.Namespaces, ", ")), "none found"))
+	if len(d.Namespaces) > 1 {
+		fmt.Fprintln(w, "a rule blocks this content for all of them; check that it is not a harmless file that they share")
+	}
 	if !d.Complete {
-		fmt.Fprintf(w, "not all pins were searched; for the others, run: cluster-ctl deny claims %s\n", d.Target.Cid)
+		fmt.Fprintf(w, "not all pins were searched; for the others, run: cluster-ctl deny claims --search %s\n", d.Target.Cid)
 	}
 }

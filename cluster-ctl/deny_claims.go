@@ -28,22 +28,19 @@ func denyClaimsCommand(p *program) *cli.Command {
 		Name:      "claims",
 		Usage:     "List the pins that contain a CID, URL or path, in all namespaces",
 		ArgsUsage: "ADDRESS",
-		Description: "Lists the pins of the content itself and of the directories in ADDRESS at once, whether it is denied or not. It then " +
-			"searches all other pins, also those in a trash, and says whether it could read them all.\n\nExample:\n  cluster-ctl deny claims CID",
+		Description: "Lists the pins of the content itself and of the directories in ADDRESS, whether it is denied or not. With --search, it then " +
+			"searches all other pins, also those in a trash, and says whether it could read them all.\n\nExample:\n  cluster-ctl deny claims --search CID",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "quick", Usage: "do not search the other pins"},
+			&cli.BoolFlag{Name: "search", Usage: "also search inside all other pins, which takes long in a large cluster"},
 			&cli.StringFlag{Name: "after", Usage: "continue an incomplete search after the pin `CID`"},
-			&cli.BoolFlag{Name: "strict", Usage: "fail unless all pins could be searched"},
+			&cli.BoolFlag{Name: "strict", Usage: "search, and fail unless all pins could be searched"},
 		},
 		Action: withAddress(p.listClaims),
 	})
 }
 
 func (p *program) listClaims(c *cli.Context, address reported.Address) (err error) {
-	search := claimSearch{p: p, quick: c.Bool("quick")}
-	if search.quick && (c.IsSet("after") || c.Bool("strict")) {
-		return usagef("--quick does not search, so it cannot be combined with --after or --strict")
-	}
+	search := claimSearch{p: p, quick: !c.Bool("search") && !c.Bool("strict") && !c.IsSet("after")}
 	if c.IsSet("after") {
 		if search.last.After, err = parseCid(c.String("after")); err != nil {
 			return err
@@ -61,6 +58,8 @@ func (p *program) listClaims(c *cli.Context, address reported.Address) (err erro
 	}
 	if search.begun {
 		p.Notef("%s", search.summary())
+	} else if err == nil && (p.Width() > 0 || !givenCid(c, address)) {
+		p.Notef("other pins may contain it; to find them, add --search")
 	}
 	return err
 }
@@ -143,7 +142,7 @@ func (s *claimSearch) summary() string {
 	if s.last.Failed > 0 {
 		counts += fmt.Sprintf("; unreadable: %d (see 'cluster-ctl health check')", s.last.Failed)
 	}
-	after := ""
+	after := "--search "
 	if s.last.After.Defined() {
 		after = fmt.Sprintf("--after %s ", s.last.After)
 	}

@@ -28,11 +28,20 @@ func namespaceSuspendCommand(p *program) *cli.Command {
 				return usagef("--reason: %v", err)
 			}
 			if c.Bool("sites-offline") {
-				return p.printNamespace(p.cluster.SuspendSites(c.Context, name, c.String("reason")))
+				return p.suspendSites(c, name)
 			}
 			return p.printNamespace(p.cluster.SuspendNamespace(c.Context, name, c.String("reason")))
 		},
 	}
+}
+
+func (p *program) suspendSites(c *cli.Context, name string) error {
+	err := p.printNamespace(p.cluster.SuspendSites(c.Context, name, c.String("reason")))
+	if err == nil && !p.JSON {
+		p.Notef("sites that it only follows stay online, because they may belong to others; "+
+			"list them with 'cluster-ctl --namespace %s follow ls', and block one with 'cluster-ctl deny add'", name)
+	}
+	return err
 }
 
 func namespaceResumeCommand(p *program) *cli.Command {

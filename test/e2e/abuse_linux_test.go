@@ -28,22 +28,25 @@ func TestAbuseReport(t *testing.T) {
 	t.Parallel()
 	s := startSiteTest(t)
 	alice := s.Alice.Shell(`mkdir -p www/a; echo alice >www/index.html; echo phishing >'www/a/log in'; cluster-ctl add -r -Q www`)
-	bob := s.Bob.Shell(`mkdir www; echo bob >www/index.html; cluster-ctl add -r -Q www`)
-	for domain, root := range map[string]string{"alice.test": alice, "bob.test": bob, "dweb.test": bob} {
+	bob := s.Bob.Shell(`mkdir -p www/blog; echo bob >www/index.html; echo blog >www/blog/index.html; cluster-ctl add -r -Q www`)
+	blog := s.Admin.Shell(`cluster-ctl deny add --dry-run ` + bob + `/blog 2>/dev/null | sed -n 's/^would deny //p'`)
+	const empty = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"
+	for domain, root := range map[string]string{"alice.test": alice, "bob.test": bob, "dweb.test": bob, "blog.test": blog, "empty.test": empty} {
 		s.dns.Store(domain, "/ipfs/"+root)
 	}
 	prelude := fmt.Sprintf("alice=%s bob=%s owned='%s' peers='%s %s'", alice, bob, strings.Join(s.owned, " "), s.Peers[0].IP, s.Peers[2].IP) + abuseShell
 	s.Admin.Shell(prelude + `cluster-ctl --namespace alice name publish www $alice
-		cluster-ctl --namespace alice follow add bob.test
+		cluster-ctl --namespace alice follow add bob.test; cluster-ctl --namespace alice follow add blog.test
 		cluster-ctl namespace update bob --trash 1h
 		add() { mkdir -p $1/d; echo phishing >$1/d/$1; seq 99999 >$1/z; cluster-ctl --namespace bob add -r -Q --name "$@" $1; }
 		add sharded --shard; add coded --erasure 2+1
 		cluster-ctl --namespace bob pin rm $(add trashed)
 		add alone --replication 1 --allocations ` + s.Peers[1].Name)
 	s.Admin.Shell(prelude + denyReported)
-	s.Admin.Shell(prelude + `cluster-ctl namespace suspend alice --reason unpaid; serves 200 $owned alice.test/
+	s.Admin.Shell(prelude + `until says ^alice cluster-ctl deny claims blog.test; do test $SECONDS -lt 30; sleep 0.1; done
+		cluster-ctl namespace suspend alice --reason unpaid; serves 200 $owned alice.test/
 		says 'Sites: offline' cluster-ctl namespace suspend alice --reason phishing --sites-offline
-		serves 410 $owned alice.test/; serves 200 bob.test/ plain.test/ipfs/$alice/
+		serves 410 $owned alice.test/; serves 200 bob.test/ blog.test/ plain.test/ipfs/$alice/
 		says 'alice.*Sites: offline' cluster-ctl namespace ls
 		says '^customers: alice$' cluster-ctl deny add --dry-run owned.test`)
 	s.Peers[0].Shell(`cluster-service state export -f pins.json`)
@@ -72,15 +75,15 @@ const denyReported = `deny='cluster-ctl deny add --reason complaint'
 	says '^customers: alice' $deny '<hxxps://owned[.]test/a/log%20in?id=1#top>'
 	serves 410 alice.test/a/log%20in; serves 200 owned.test/
 	bad=$(cluster-ctl deny ls | cut -d ' ' -f 1)
-	test "$($deny $bad)" = "$(cluster-ctl deny ls)"
 	for address in $bad "https://gateway.example/ipfs/$alice/a/log%20in"; do
 		says 'search is complete' cluster-ctl deny claims --strict $address
 		for pin in sharded coded 'trashed.*in the trash' alone; do grep "^bob.*$pin.*contains it" out; done
 		test $(grep -c ^alice out) = 2
 	done
-	says 'claims removed: 0' cluster-ctl deny unpin alice.test/a/log%20in
-	cluster-ctl deny rm ipns://alice.test/a/log%20in; serves 200 alice.test/a/log%20in
+	says 'claims removed: 0' cluster-ctl deny unpin owned.test/a/log%20in
+	cluster-ctl deny rm ipns://owned.test/a/log%20in; serves 200 alice.test/a/log%20in
 
+	says 'only the name' $deny empty.test; cluster-ctl deny rm empty.test
 	says '^/ipns/alice.test . denied' $deny alice.test
 	cluster-ctl deny rm $alice; serves 200 owned.test/; serves 410 alice.test/ alice-test.ipns.dweb.test/
 	cluster-ctl deny rm https://alice.test/

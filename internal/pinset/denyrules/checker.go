@@ -2,7 +2,6 @@ package denyrules
 
 import (
 	"context"
-	"sync/atomic"
 
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
@@ -17,37 +16,14 @@ import (
 // as it is applied, and before any worker has started. It is safe for concurrent use.
 type Checker struct {
 	pinset *state.Pinset
-	cached atomic.Pointer[presence]
-}
-
-// presence says whether there are rules, until stale is closed.
-type presence struct {
-	stale    <-chan struct{}
-	hasRules bool
+	cached presenceCache
 }
 
 // NewChecker returns a Checker for a pinset.
 func NewChecker(pinset *state.Pinset) *Checker { return &Checker{pinset: pinset} }
 
 // HasRules reports whether anything may be denied. It reads the database once for each log entry.
-func (c *Checker) HasRules() bool {
-	if last := c.cached.Load(); last != nil {
-		select {
-		case <-last.stale:
-		default:
-			return last.hasRules
-		}
-	}
-	next := &presence{stale: c.pinset.Changed()}
-	if revision, err := c.pinset.RecordRevision(Kind.Name); revision != 0 || err != nil { // cheaper than an iterator
-		for range c.pinset.Records(Kind.Name, records.ClusterWide) { // a read error counts too
-			next.hasRules = true
-			break
-		}
-	}
-	c.cached.Store(next)
-	return next.hasRules
-}
+func (c *Checker) HasRules() bool { return c.cached.has(c.pinset, Kind.Name, records.ClusterWide) }
 
 var _ denylist.ListedRules = (*Checker)(nil)
 

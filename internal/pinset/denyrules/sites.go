@@ -3,11 +3,13 @@ package denyrules
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/cidform"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -21,16 +23,16 @@ const offlineName = "all"
 
 // Sites says whose sites the operator has taken offline. Like Checker, it keeps no copy of the pinset. If that
 // cannot be read, a site counts as offline.
-type Sites struct{ pinset *state.Pinset }
+type Sites struct {
+	pinset *state.Pinset
+	marks  *presenceCache
+}
 
 // NewSites returns the Sites of a pinset.
-func NewSites(pinset *state.Pinset) Sites { return Sites{pinset} }
+func NewSites(pinset *state.Pinset) Sites { return Sites{pinset, &presenceCache{}} }
 
 // InUse reports whether any site may be offline.
-func (s Sites) InUse() bool {
-	revision, err := s.pinset.RecordRevision(offlineKind.Name)
-	return revision != 0 || err != nil
-}
+func (s Sites) InUse() bool { return s.marks.has(s.pinset, offlineKind.Name, api.AllNamespaces) }
 
 // Offline reports whether the sites of a namespace are offline.
 func (s Sites) Offline(name string) bool {
@@ -52,7 +54,8 @@ func (s Sites) mark(namespace string) (state.Record, error) {
 }
 
 // ContentOffline reports whether some of roots are pinned, and only by namespaces whose sites are offline.
-// Another namespace's trash does not count.
+// Another namespace's trash does not count. A follow takes nothing offline, because the site's owner may have
+// pinned a directory above it.
 func (s Sites) ContentOffline(roots ...api.Cid) (offline bool) {
 	var forms []cid.Cid
 	for _, root := range roots {
@@ -76,7 +79,7 @@ func (s Sites) ContentOffline(roots ...api.Cid) (offline bool) {
 		}
 		for _, claim := range claims {
 			if s.Offline(trash.Owner(claim.Namespace)) {
-				offline = true
+				offline = offline || !strings.HasPrefix(trash.Original(claim).ID.Key, managed.FollowKind)
 			} else if claim.Trashed == nil {
 				return false
 			}

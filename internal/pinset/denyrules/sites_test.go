@@ -35,7 +35,7 @@ func TestSitesAreOfflineForOneSuspension(t *testing.T) {
 		t.Helper()
 		ok(t, sites.Forget(t.Context(), log.Table(), "shop"))
 		ok(t, log.Apply(state.SuspendNamespaceCommand{Name: "shop", Suspension: api.Suspension{Since: at, Reason: reason}, At: at}.Encode()))
-		if sites.Offline("shop") != offline {
+		if (sites.InUse() && sites.Offline("shop")) != offline {
 			t.Errorf("with the reason %q, want offline: %t", reason, offline)
 		}
 	}
@@ -43,5 +43,11 @@ func TestSitesAreOfflineForOneSuspension(t *testing.T) {
 	ok(t, sites.TakeOffline(t.Context(), log.Table(), "shop"))
 	suspend("phishing", true)
 	suspend("", false) // the mark remains, as after a crash
+	if !sites.InUse() {
+		t.Error("gateways ignore the mark")
+	}
 	suspend("unpaid", false)
+	if sites.InUse() {
+		t.Error("gateways still check each site")
+	}
 }

@@ -135,7 +135,7 @@ var layers = []layer{
 	{pkg: "internal/content/reuse", may: []string{"internal/content/dag"}, why: whyFeature},
 	{pkg: "internal/content/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/replica/capacity", may: []string{"allocator"}, why: whyFeature},
-	{pkg: "internal/pinset/denyrules", may: []string{"state", "internal/denylist", "internal/parse/reported", "internal/pinset/records"}, why: whyFeature},
+	{pkg: "internal/pinset/denyrules", may: []string{"state", "internal/denylist", "internal/parse/reported", "internal/pinset/managed", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "internal/apps/takedown", may: []string{"internal/content", "internal/http/auth", "internal/parse/reported", "internal/pinset/denyrules"}, why: whyFeature},
 	{pkg: "internal/pinset/importer", may: []string{"restapi", "state", "internal/pinset/backup", "internal/pinset/managed", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "internal/replica/factors", why: whySupport},
