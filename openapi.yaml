@@ -6,7 +6,7 @@ info:
     name: Apache-2.0
   summary: The REST API of a peer.
   title: Holdfast
-  version: 0.1.0
+  version: 0.5.0
 servers:
   - url: http://127.0.0.1:9094
 security:
@@ -24,9 +24,14 @@ paths:
           name: partial
           schema:
             type: boolean
-        - description: '`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`'
+        - description: '`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`. `unixfs-v1-2025` is `unixfs` with that `cid-profile`, and is refused by peers that would ignore the profile'
           in: query
           name: format
+          schema:
+            type: string
+        - description: '`unixfs-v1-2025` for the CIDs of that [profile](../reference/cid-profile.md); it changes the defaults of `chunker`, `raw-leaves` and `cid-version`'
+          in: query
+          name: cid-profile
           schema:
             type: string
         - description: '`balanced` or `trickle`; default: `balanced`'
@@ -84,7 +89,7 @@ paths:
           name: only-hash
           schema:
             type: boolean
-        - description: the approximate size of an upload with one root, which can then be written directly in the [erasure code of its namespace](../guides/namespaces.md#erasure-code-for-large-pins)
+        - description: the approximate size of an upload with one root, which can then be written directly in the [erasure code of its namespace](namespaces.md#erasure-code-for-large-pins)
           in: query
           name: expected-size
           schema:
@@ -767,6 +772,7 @@ paths:
                     parameters:
                       - partial
                       - format
+                      - cid-profile
                       - layout
                       - chunker
                       - raw-leaves
@@ -1425,6 +1431,8 @@ paths:
                       - since
                       - format
                       - gb-months
+                      - month
+                      - traffic
                       - consistent
                       - wait-index
                     path: /namespaces/{name}/usage
@@ -1433,6 +1441,8 @@ paths:
                       - since
                       - format
                       - gb-months
+                      - month
+                      - traffic
                       - consistent
                       - wait-index
                     path: /usage/namespaces
@@ -1468,6 +1478,7 @@ paths:
                     parameters:
                       - expiry
                       - format
+                      - cid-profile
                       - layout
                       - chunker
                       - raw-leaves
@@ -1512,6 +1523,7 @@ paths:
                     parameters:
                       - filename
                       - format
+                      - cid-profile
                       - layout
                       - chunker
                       - raw-leaves
@@ -1623,6 +1635,12 @@ paths:
                     path: /trash
                   - method: POST
                     parameters: []
+                    path: /secret/rotate
+                  - method: GET
+                    parameters: []
+                    path: /secret
+                  - method: POST
+                    parameters: []
                     path: /backup/schedule
                   - method: DELETE
                     parameters: []
@@ -1633,6 +1651,14 @@ paths:
                   - method: GET
                     parameters: []
                     path: /backup/status
+                  - method: GET
+                    parameters:
+                      - namespace
+                    path: /config
+                  - method: POST
+                    parameters:
+                      - namespace
+                    path: /config
                   - method: POST
                     parameters:
                       - to
@@ -1787,6 +1813,27 @@ paths:
                   - method: DELETE
                     parameters: []
                     path: /claims/{cid}
+                  - method: GET
+                    parameters:
+                      - address
+                      - consistent
+                      - wait-index
+                    path: /deny-target
+                  - method: POST
+                    parameters:
+                      - name
+                      - reason
+                    path: /deny-name
+                  - method: GET
+                    parameters:
+                      - after
+                      - consistent
+                      - wait-index
+                    path: /claims/{cid}/search
+                  - method: POST
+                    parameters:
+                      - reason
+                    path: /namespaces/{name}/suspend-sites
                   - method: POST
                     parameters:
                       - namespace
@@ -1849,6 +1896,7 @@ paths:
                     parameters:
                       - order
                       - status
+                      - search
                       - after
                       - limit
                       - name
@@ -2069,6 +2117,189 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Lists the claims of all namespaces on a CID, in any version and with any codec. It is the preview of their removal.
+  /claims/{cid}/search:
+    get:
+      description: 'Scope: `admin`.'
+      operationId: getClaimsCidSearch
+      parameters:
+        - in: path
+          name: cid
+          required: true
+          schema:
+            type: string
+        - description: continue after this pin
+          in: query
+          name: after
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                claims:
+                  - cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                    contains: true
+                    created: "0001-01-01T00:00:00Z"
+                    name: www
+                    namespace: acme
+                    protected: false
+                done: false
+                failed: 0
+                partial: 0
+                searched: 120
+              schema:
+                $ref: '#/components/schemas/ClaimSearch'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Searches the pins of all namespaces for a block below their root. It reports its progress at least once a second.
+  /config:
+    get:
+      description: 'Scope: `admin`.'
+      operationId: getConfig
+      parameters:
+        - description: 'the namespace whose origins are meant; default: the settings of the cluster'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                settings:
+                  - key: replication.min
+                    set: false
+                    value: "1"
+                  - key: replication.max
+                    overrides:
+                      - peername: peer2
+                        reason: environment CLUSTER_REPLICATION_MAX
+                        value: "2"
+                    set: true
+                    value: "3"
+              schema:
+                $ref: '#/components/schemas/Settings'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Returns the [cluster-wide settings](cluster-settings.md), without passwords, and the peers that use values of their own.
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postConfig
+      parameters:
+        - description: 'the namespace whose origins are meant; default: the settings of the cluster'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: A JSON object with `set`, an object of strings by key, and `unset`, a list of keys. The key `http.users.NAME` is the password of one user.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                settings:
+                  - key: replication.min
+                    set: false
+                    value: "1"
+                  - key: replication.max
+                    overrides:
+                      - peername: peer2
+                        reason: environment CLUSTER_REPLICATION_MAX
+                        value: "2"
+                    set: true
+                    value: "3"
+              schema:
+                $ref: '#/components/schemas/Settings'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Sets and removes cluster-wide settings in one step, and waits up to 2 s for the peers to apply them.
   /content/car/{space}/{path}:
     get:
       description: 'Scope: `read`.'
@@ -2300,7 +2531,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Describes the content at a path. The `/content` routes work through any peer. A token without the scope `admin` can use only paths that begin with a CID that its namespace pins. See [downloads](../guides/download.md).
+      summary: Describes the content at a path. The `/content` routes work through any peer. A token without the scope `admin` can use only paths that begin with a CID that its namespace pins. See [downloads](content.md).
   /content/tar/{space}/{path}:
     get:
       description: 'Scope: `read`.'
@@ -2398,6 +2629,114 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: 'Downloads a [debug bundle](../operations/troubleshooting.md#collect-a-debug-bundle): a zip archive with the profiles, redacted settings and state of each peer. It needs no leader. Its `manifest.json` lists what is missing.'
+  /deny-name:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postDenyName
+      parameters:
+        - description: an IPNS key or a domain (required)
+          in: query
+          name: name
+          schema:
+            type: string
+        - description: why; only administrators see it (required)
+          in: query
+          name: reason
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                created: "0001-01-01T00:00:00Z"
+                id: 8303f770736d5856a269f713c6ed79ed1217ee0bf60fd0d7547a2b8dbc0baa9a
+                name: /ipns/shop.example
+                reason: phishing
+              schema:
+                $ref: '#/components/schemas/DenyRule'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Stops every peer from serving an IPNS name or a domain, whatever it points to. Remove the rule by its cid.
+  /deny-target:
+    get:
+      description: 'Scope: `admin`.'
+      operationId: getDenyTarget
+      parameters:
+        - description: a URL, IPNS name, domain or path (required)
+          in: query
+          name: address
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                owners:
+                  - acme
+                path: /ipns/shop.example/setup.exe
+              schema:
+                $ref: '#/components/schemas/DenyTarget'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Finds the content at an address from an abuse report, also if it is denied. The address is not requested.
   /denylist:
     get:
       description: 'Scope: `admin`.'
@@ -4602,6 +4941,76 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Makes every peer refuse the tokens, upload URLs and download links of a namespace. Its content is kept.
+  /namespaces/{name}/suspend-sites:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postNamespacesNameSuspendSites
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: up to 255 bytes, shown to the holders of its tokens (required)
+          in: query
+          name: reason
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                name: acme
+                quota:
+                  max_bytes: 0
+                  max_pending: 0
+                  max_pins: 0
+                  max_rate: 0
+                  max_replication: 0
+                suspension:
+                  reason: phishing
+                  since: "2026-11-01T12:00:00Z"
+                  sites_offline: true
+                unpin_guard: false
+                usage:
+                  bytes: 0
+                  pending: 0
+                  pins: 0
+              schema:
+                $ref: '#/components/schemas/Namespace'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Suspends a namespace, and makes every gateway refuse its sites until it is resumed.
   /namespaces/{name}/usage:
     get:
       description: 'Scope: `read`.'
@@ -4615,6 +5024,8 @@ paths:
         - $ref: '#/components/parameters/usage-since'
         - $ref: '#/components/parameters/usage-format'
         - $ref: '#/components/parameters/usage-gb-months'
+        - $ref: '#/components/parameters/usage-month'
+        - $ref: '#/components/parameters/usage-traffic'
         - $ref: '#/components/parameters/consistency-consistent'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
@@ -4660,7 +5071,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Returns the usage of a namespace, with byte-hours per day. Without the scope `admin`, a token can read only its own.
+      summary: Returns the usage of a namespace, with byte-hours and bytes served per day. Without the scope `admin`, a token can read only its own.
   /orbitdb:
     get:
       description: 'Scope: `read`.'
@@ -6472,7 +6883,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Pins or unpins one CID or path per line, and returns one pin or error per line, in order. Each line needs the scope of its operation. See [bulk operations](../guides/bulk.md).
+      summary: Pins or unpins one CID or path per line, and returns one pin or error per line, in order. Each line needs the scope of its operation. See [bulk operations](bulk.md).
   /pins/{cid}:
     delete:
       description: 'Scope: `unpin`.'
@@ -8657,6 +9068,105 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Pauses scrubbing. It resumes automatically when the pause ends.
+  /secret:
+    get:
+      description: 'Scope: `admin`.'
+      operationId: getSecret
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                peers:
+                  - current: true
+                    name: peer0
+                    up: true
+                rotated: "2026-01-02T03:04:05Z"
+                rotations: 1
+              schema:
+                $ref: '#/components/schemas/SecretStatus'
+          description: success
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Returns when the cluster secret was replaced, which peers have the current one, and the fingerprints of their IPFS swarm keys.
+  /secret/rotate:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postSecretRotate
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: The new value of `CLUSTER_SECRET`, 64 hexadecimal digits, if peers join with that. Otherwise empty, for a random secret.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                peers:
+                  - current: true
+                    name: peer0
+                    up: true
+                rotated: "2026-01-02T03:04:05Z"
+                rotations: 1
+              schema:
+                $ref: '#/components/schemas/SecretStatus'
+          description: success
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Replaces the cluster secret, which ends all join tokens, access tokens and dashboard sessions. It does not wait until every peer has the new one.
   /sorted-pins:
     get:
       description: 'Scope: `read`.'
@@ -8670,6 +9180,11 @@ paths:
         - description: only pins that have one of these statuses on some peer
           in: query
           name: status
+          schema:
+            type: string
+        - description: only pins whose name, or else file name, contains this text, ignoring case; in an order by time, a page that has skipped 50,000 pins ends with an item that has only `incomplete` and the `cursor` to continue from
+          in: query
+          name: search
           schema:
             type: string
         - description: the `cursor` of the last pin of the previous page
@@ -9352,7 +9867,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Creates an API token. Only this response has its `secret`. Each request creates another token, even with the same `Idempotency-Key`; after `unknown_outcome`, look for the token by name and revoke it. Without the scope `admin`, it can have [no more rights](../guides/namespaces.md#let-a-customer-manage-its-tokens) than the caller.
+      summary: Creates an API token. Only this response has its `secret`. Each request creates another token, even with the same `Idempotency-Key`; after `unknown_outcome`, look for the token by name and revoke it. Without the scope `admin`, it can have [no more rights](namespaces.md#tokens-that-customers-create) than the caller.
   /tokens/{id}:
     delete:
       description: 'Scope: `token`.'
@@ -9637,9 +10152,14 @@ paths:
           name: expiry
           schema:
             type: string
-        - description: '`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`'
+        - description: '`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`. `unixfs-v1-2025` is `unixfs` with that `cid-profile`, and is refused by peers that would ignore the profile'
           in: query
           name: format
+          schema:
+            type: string
+        - description: '`unixfs-v1-2025` for the CIDs of that [profile](../reference/cid-profile.md); it changes the defaults of `chunker`, `raw-leaves` and `cid-version`'
+          in: query
+          name: cid-profile
           schema:
             type: string
         - description: '`balanced` or `trickle`; default: `balanced`'
@@ -9908,9 +10428,14 @@ paths:
           name: filename
           schema:
             type: string
-        - description: '`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`'
+        - description: '`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`. `unixfs-v1-2025` is `unixfs` with that `cid-profile`, and is refused by peers that would ignore the profile'
           in: query
           name: format
+          schema:
+            type: string
+        - description: '`unixfs-v1-2025` for the CIDs of that [profile](../reference/cid-profile.md); it changes the defaults of `chunker`, `raw-leaves` and `cid-version`'
+          in: query
+          name: cid-profile
           schema:
             type: string
         - description: '`balanced` or `trickle`; default: `balanced`'
@@ -10203,6 +10728,8 @@ paths:
         - $ref: '#/components/parameters/usage-since'
         - $ref: '#/components/parameters/usage-format'
         - $ref: '#/components/parameters/usage-gb-months'
+        - $ref: '#/components/parameters/usage-month'
+        - $ref: '#/components/parameters/usage-traffic'
         - $ref: '#/components/parameters/consistency-consistent'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
@@ -11048,12 +11575,24 @@ components:
       name: gb-months
       schema:
         type: boolean
+    usage-month:
+      description: only this calendar month (UTC), such as `2030-01`; not with `since`
+      in: query
+      name: month
+      schema:
+        type: string
     usage-since:
       description: 'start with the day (UTC) of this time; default: the first recorded day'
       in: query
       name: since
       schema:
         type: string
+    usage-traffic:
+      description: add `gb_months` and the [bytes served](usage.md#traffic) to CSV; JSON always has them. An administrator's list then ends with the traffic of `default` and `(unattributed)`
+      in: query
+      name: traffic
+      schema:
+        type: boolean
   schemas:
     AccessToken:
       properties:
@@ -11695,11 +12234,48 @@ components:
         - free_bytes
         - pinned_bytes
       type: object
+    ClaimSearch:
+      properties:
+        after:
+          description: a search that starts after this pin continues this one, and retries the failed pins
+          type: string
+        claims:
+          description: found since the previous report
+          items:
+            $ref: '#/components/schemas/Claimant'
+          type: array
+        done:
+          description: set in the last report
+          type: boolean
+        failed:
+          description: counts the pins that may contain the block but could not be read, as while their holders are down
+          minimum: 0
+          type: integer
+        partial:
+          description: counts the pins that lack blocks which no peer has, as during a fetch. Their other blocks were searched
+          minimum: 0
+          type: integer
+        problem:
+          description: names a pin that has failed since the previous report, and the cause
+          type: string
+        searched:
+          description: number of pins
+          minimum: 0
+          type: integer
+      required:
+        - searched
+        - partial
+        - failed
+        - done
+      type: object
     Claimant:
       properties:
         cid:
           description: in the form in which it is pinned
           type: string
+        contains:
+          description: set if the requested block is inside the pin, and is not its root
+          type: boolean
         created:
           format: date-time
           type: string
@@ -11815,6 +12391,9 @@ components:
         gb_months:
           description: the same amount in GB-months; absent if it is 0, and in exports
           type: number
+        served:
+          $ref: '#/components/schemas/Traffic'
+          description: the traffic of the day; absent if there was none, and in exports
       required:
         - day
         - byte_hours
@@ -11832,6 +12411,9 @@ components:
         id:
           description: SHA-256 of the CID's multihash; the audit log has it instead of the CID
           type: string
+        name:
+          description: /ipns/KEY or /ipns/DOMAIN if the rule denies a name. Cid then only identifies the rule
+          type: string
         reason:
           description: shown only to administrators
           type: string
@@ -11840,6 +12422,31 @@ components:
         - cid
         - reason
         - created
+      type: object
+    DenyTarget:
+      properties:
+        cid:
+          description: the file or directory that is served there now
+          type: string
+        name:
+          description: /ipns/KEY or /ipns/DOMAIN if the address is that of an entire site
+          type: string
+        owners:
+          description: the namespaces that own the download link, or an IPNS name that leads to the content
+          items:
+            type: string
+          type: array
+        parents:
+          description: the recursive claims on the directories of the path
+          items:
+            $ref: '#/components/schemas/Claimant'
+          type: array
+        path:
+          description: the address as an /ipfs or /ipns path
+          type: string
+      required:
+        - path
+        - cid
       type: object
     Disk:
       properties:
@@ -12360,7 +12967,7 @@ components:
         peername:
           type: string
         pin_queue:
-          description: the number of pins queued or in progress, as last reported to the leader; absent if unknown
+          description: 'the number of pins queued or in progress: now if the peer answers, or else as last reported; absent if unknown'
           minimum: 0
           type: integer
         raft_term:
@@ -12747,7 +13354,7 @@ components:
             $ref: '#/components/schemas/PeerOverview'
           type: array
         pins:
-          description: the number of CIDs in the pinset. Each counts once, whatever its replicas and namespaces
+          description: the number of CIDs in the pinset, without shards and the trash. Each counts once, whatever its replicas and namespaces
           minimum: 0
           type: integer
         repair:
@@ -12965,6 +13572,28 @@ components:
         - score
         - does
         - status
+      type: object
+    PeerSecret:
+      properties:
+        current:
+          description: it has stored the current secret
+          type: boolean
+        name:
+          description: its name
+          type: string
+        peer:
+          description: its ID
+          type: string
+        swarm_key:
+          description: fingerprint of the swarm.key that its embedded IPFS node uses, if any
+          type: string
+        up:
+          description: it is reporting to the leader
+          type: boolean
+      required:
+        - name
+        - up
+        - current
       type: object
     PeerUsage:
       properties:
@@ -13973,6 +14602,87 @@ components:
         - read
         - pins_lost
       type: object
+    SecretStatus:
+      properties:
+        derived_keys:
+          description: the namespaces whose published pinset has a key that derives from the first secret. A rotation does not replace it
+          items:
+            type: string
+          type: array
+        peers:
+          description: the members, by name
+          items:
+            $ref: '#/components/schemas/PeerSecret'
+          type: array
+        rotated:
+          description: when it was last replaced
+          format: date-time
+          type: string
+        rotations:
+          description: how often the secret has been replaced
+          type: integer
+      required:
+        - rotations
+        - peers
+      type: object
+    Setting:
+      properties:
+        key:
+          description: such as replication.min
+          type: string
+        overrides:
+          description: the peers that use a value of their own instead
+          items:
+            $ref: '#/components/schemas/SettingOverride'
+          type: array
+        set:
+          description: if false, the value is the default
+          type: boolean
+        value:
+          description: a list is separated by commas; http.users has only the names
+          type: string
+      required:
+        - key
+        - value
+        - set
+      type: object
+    SettingOverride:
+      properties:
+        peername:
+          description: name of the peer
+          type: string
+        reason:
+          description: where the peer has its own value, or why it cannot use the cluster's
+          type: string
+        value:
+          description: in the form of the cluster's value
+          type: string
+      required:
+        - peername
+        - value
+        - reason
+      type: object
+    Settings:
+      properties:
+        namespace:
+          description: absent for the settings of the cluster
+          type: string
+        pending:
+          description: names of the peers that have not confirmed the last change, such as those that are down
+          items:
+            type: string
+          type: array
+        settings:
+          description: all that can be set
+          items:
+            $ref: '#/components/schemas/Setting'
+          type: array
+        warning:
+          description: a problem that did not prevent a change
+          type: string
+      required:
+        - settings
+      type: object
     ShardStatus:
       properties:
         base:
@@ -14241,10 +14951,12 @@ components:
         cursor:
           description: continues the listing after this pin, on any peer
           type: string
+        incomplete:
+          description: 'marks a last item that has only a cursor: a search has read as many pins as one request may'
+          type: boolean
         pin:
           $ref: '#/components/schemas/Pin'
       required:
-        - pin
         - cursor
       type: object
     Stripe:
@@ -14268,6 +14980,9 @@ components:
         since:
           format: date-time
           type: string
+        sites_offline:
+          description: set if gateways refuse the namespace's sites
+          type: boolean
       required:
         - since
         - reason
@@ -14347,6 +15062,30 @@ components:
         - namespace
         - scopes
         - created
+      type: object
+    Traffic:
+      properties:
+        bytes:
+          description: the sum of the other three
+          minimum: 0
+          type: integer
+        downloads:
+          description: through the REST API, the IPFS proxy and the gateway
+          minimum: 0
+          type: integer
+        links:
+          description: through download links
+          minimum: 0
+          type: integer
+        sites:
+          description: through owned IPNS names, to visitors without credentials
+          minimum: 0
+          type: integer
+      required:
+        - bytes
+        - downloads
+        - links
+        - sites
       type: object
     Trash:
       properties:
@@ -14602,6 +15341,9 @@ components:
           description: the part of the quota that unfinished resumable uploads set aside; absent if there are none
           minimum: 0
           type: integer
+        served:
+          $ref: '#/components/schemas/Traffic'
+          description: the total traffic of the days; absent if there was none
         usage:
           $ref: '#/components/schemas/NamespaceUsage'
       required:
