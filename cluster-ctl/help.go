@@ -25,7 +25,7 @@ var commandGroups = []cliutil.Group{
 // The recommended way to do each job that several commands can do.
 const (
 	publishSite  = "cluster-ctl sync DIR --name NAME --publish LABEL"
-	backUp       = "cluster-ctl backup schedule set --target TARGET --every 24h --recipients-file FILE"
+	backUp       = "cluster-ctl backup schedule set --target TARGET --every 24h --recipient KEY"
 	blockContent = "cluster-ctl deny add URL --reason TEXT"
 
 	recommendedHelp = "To publish a site, create its IPNS name once, and sync after each change:\n  cluster-ctl name create LABEL\n  " + publishSite +

@@ -54,3 +54,7 @@ func TestSuggestionsRunNothing(t *testing.T) {
 	check("debug bundel", exitLocalError, "'cluster-ctl debug bundle'")
 	check("ls", exitLocalError, "'cluster-ctl pin ls'")
 }
+
+func TestCommandsOfTheManualExist(t *testing.T) {
+	refdoc.ManualCommands(t, "../docs", (&program{}).app())
+}

@@ -13,3 +13,7 @@ func TestEveryCommandHasAGroup(t *testing.T) {
 func TestSuggestedCommandsExist(t *testing.T) {
 	refdoc.Suggestions(t, "../docs/reference/cli.md", program{}.app(), suggestions)
 }
+
+func TestCommandsOfTheManualExist(t *testing.T) {
+	refdoc.ManualCommands(t, "../docs", program{}.app())
+}

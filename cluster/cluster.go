@@ -26,7 +26,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/proving"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/factors"
+	replication "github.com/holdfast-ipfs/holdfast/internal/replica/factors"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -330,7 +330,7 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, agreement: c.agreement, deps: deps, operations: c.operations}
 	c.shards = &sharding.Leader{Defaults: defaults, State: deps.State, Agreement: c.agreement, Pins: decider, Ask: statusquery.Over(c.Statuses),
 		Watcher: c.Watcher(), Wall: deps.Wall, Logger: deps.Logger}
-	c.shards.Factors, _ = deps.Peers.(factors.Source)
+	c.shards.Factors, _ = deps.Peers.(replication.Source)
 	c.tokenUses = new(tokenUses)
 	c.registerOperations()
 	c.registerCustomerOperations()

@@ -104,7 +104,7 @@ func TestDeploymentByHand(t *testing.T) {
 	d := fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), ClusterUsers: true, Domains: true})
 	fmt.Printf("Caddy: %s\nDNS records: %s\n", d.Caddy.IP, d.ZoneFile())
 	for _, m := range []*fixture.Machine{d.Admin.Machine, d.Alice.Machine, d.Bob.Machine, d.Outside.Machine,
-		d.Peers[0].Machine, d.Peers[1].Machine, d.Peers[2].Machine, d.NewPeer("spare").Machine} {
+		d.Peers[0].Machine, d.Peers[1].Machine, d.Peers[2].Machine, d.NewPeer("spare").Machine, d.Balancer, d.Caddy} {
 		fmt.Printf("shell on %s: %s\n", m.IP, m.Wrapper("bash"))
 	}
 	fmt.Printf("%+v\noutside Kubo: %s\nlogin: %s:%s\nready after %.1f s; end it with Ctrl-C or kill %d\n",
