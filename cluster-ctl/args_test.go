@@ -33,6 +33,8 @@ func TestReorderArgs(t *testing.T) {
 		{"unknown command with a flag", "ctl staus --filter error --enc json", "ctl --enc json staus --filter error"},
 		{"unknown command of a group with a flag", "ctl pin ad CID --name x", "ctl pin -- ad CID --name x"},
 		{"unknown flag before a value", "ctl --hots a id", "ctl --hots a id"},
+		{"help drops the arguments", "ctl pin add CID -h", "ctl pin add -h"},
+		{"help as a value", "ctl pin add CID --name --help", "ctl pin add --name --help -- CID"},
 		{"value is missing", "ctl id --enc", "ctl --enc id"},
 		{"completion is left alone", "ctl pin add --na --generate-bash-completion", "ctl pin add --na --generate-bash-completion"},
 	}

@@ -57,6 +57,9 @@ func (p *program) before(c *cli.Context) error {
 	if err := p.applyLogin(c); err != nil {
 		return err
 	}
+	if !c.IsSet("host") {
+		p.advice.defaultHost = c.String("host")
+	}
 	return p.connect(c)
 }
 

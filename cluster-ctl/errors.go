@@ -104,23 +104,13 @@ func (p *program) report(err error) {
 		_ = show.JSON(to, out)
 	case out.Code != 0:
 		fmt.Fprintf(to, "An error occurred:\n  Code: %d\n%s\n", out.Code, show.Wrap("  Message: "+show.Sentence(out.Message), p.ErrWidth()))
-		if out.Reason == api.CodeUnauthorized && !p.compat {
-			fmt.Fprintln(to, show.Wrap("  "+p.howToAuthenticate(), p.ErrWidth()))
-		}
 	default:
 		// A message about arguments begins with the command's full name.
 		p.Notef("cluster-ctl: %s", show.Sentences(strings.TrimPrefix(out.Message, "cluster-ctl ")))
 	}
-}
-
-func (p *program) howToAuthenticate() string {
-	switch {
-	case p.loginInUse != "":
-		return fmt.Sprintf("The saved login was refused; renew it with 'cluster-ctl login %s --host ADDRESS'.", p.loginInUse)
-	case p.Terminal:
-		return "Log in with 'cluster-ctl login NAME --host ADDRESS'; add --user USER for a password instead of a token."
+	if !p.JSON && !p.compat {
+		p.adviseLogin(err)
 	}
-	return "Authenticate with --basic-auth USER:PASSWORD, --token TOKEN or --cert FILE."
 }
 
 func reasonOf(err error) api.Code {

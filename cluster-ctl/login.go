@@ -21,10 +21,11 @@ func loginCommand(p *program) *cli.Command {
 		Usage:     "Save a cluster's address and credentials, or switch clusters",
 		ArgsUsage: "[NAME]",
 		Description: "With --host, checks your credentials and saves them under NAME, with the address and the TLS flags. Later commands use " +
-			"that cluster. The token, or the password of --user, is read from a prompt or from standard input.\n\n" +
+			"that cluster. The token, or the password of --user, is read from a prompt or from standard input. " +
+			"With --user and no --host, logs in again at the saved address.\n\n" +
 			"With only NAME, switches to a saved cluster. Without NAME, lists them. --cluster selects one for a single command.\n\n" +
 			"Logins are stored unencrypted in holdfast/logins.json in your configuration directory, readable only by you.\n\n" +
-			"Examples:\n  cluster-ctl login prod --host https://cluster.example\n  cluster-ctl login test --host test.example:9094 --user admin\n" +
+			"Examples:\n  cluster-ctl login prod --host https://cluster.example/cluster\n  cluster-ctl login test --host test.example:9094 --user admin\n" +
 			"  cluster-ctl login prod\n  cluster-ctl --cluster test pin ls",
 		Flags:  []cli.Flag{&cli.StringFlag{Name: "user", Usage: "log in with the password of `USER` instead of a token"}},
 		Action: p.login,
@@ -35,6 +36,8 @@ func (p *program) login(c *cli.Context) error {
 	file, err := logins.Load(p.loginsPath)
 	name, isNew := c.Args().First(), p.onCommandLine("host", "l")
 	hasOptions := p.onCommandLine("user", "token", "basic-auth", "cert", "secret") || c.IsSet("https") || c.IsSet("no-check-certificate")
+	renews := !isNew && c.IsSet("user")
+	isNew = isNew || renews
 	switch {
 	case err != nil:
 		return err
@@ -49,6 +52,11 @@ func (p *program) login(c *cli.Context) error {
 	}
 	if err := logins.CheckName(name); err != nil {
 		return usagef("%v; give the address with --host", err)
+	}
+	if renews {
+		if err := p.reuseConnection(c, file, name); err != nil {
+			return err
+		}
 	}
 	var login logins.Login
 	if isNew {
@@ -70,6 +78,30 @@ func (p *program) login(c *cli.Context) error {
 	return show.One(&p.Screen, savedCluster{name, login.Host, true}, func(w io.Writer, s savedCluster) {
 		fmt.Fprintf(w, "the current cluster is %s (%s)\n", s.Name, show.Name(s.Host))
 	})
+}
+
+// reuseConnection sets the address and connection flags of a saved login, except those on the command line.
+// It overrides the environment, which may describe another cluster.
+func (p *program) reuseConnection(c *cli.Context, file logins.File, name string) error {
+	saved, err := findLogin(file, name)
+	if err != nil {
+		return err
+	}
+	set := func(flag, value string, given bool) {
+		if !given {
+			err = cmp.Or(err, c.Set(flag, value))
+		}
+	}
+	set("host", saved.Host, false)
+	set("secret", saved.Secret, p.onCommandLine("secret"))
+	set("https", strconv.FormatBool(saved.HTTPS), c.IsSet("https"))
+	set("no-check-certificate", strconv.FormatBool(saved.NoCheckCertificate), c.IsSet("no-check-certificate"))
+	set("force-http", strconv.FormatBool(saved.ForceHTTP), c.IsSet("force-http") && os.Getenv("CLUSTER_FORCE_HTTP") == "")
+	if saved.Cert != "" && !c.IsSet("cert") {
+		set("cert", saved.Cert, false)
+		set("key", cmp.Or(saved.Key, saved.Cert), c.IsSet("key"))
+	}
+	return err
 }
 
 // warnOfOverrides names the variables that keep later commands from using the current login.

@@ -45,7 +45,7 @@ func (p *program) applyLogin(c *cli.Context) error {
 	values := map[string]string{"host": login.Host, "secret": login.Secret, "https": strconv.FormatBool(login.HTTPS),
 		"force-http": strconv.FormatBool(login.ForceHTTP), "no-check-certificate": strconv.FormatBool(login.NoCheckCertificate)}
 	if !hasCredentials(c) {
-		p.loginInUse = name
+		p.advice.renewal = renewalCommand(name, login)
 		values["token"], values["basic-auth"] = login.Token, login.BasicAuth
 		values["cert"], values["key"] = login.Cert, cmp.Or(login.Key, login.Cert) // never the --key of 'pin add'
 	}

@@ -44,7 +44,7 @@ func (l *loginTest) server(name string, start func(*httptest.Server)) *httptest.
 			who += "certificate"
 		}
 		l.swap(name + "/" + who)
-		if w.Header().Set("Content-Type", "application/json"); who == "wrong" {
+		if w.Header().Set("Content-Type", "application/json"); strings.HasSuffix(who, "wrong") {
 			w.WriteHeader(http.StatusUnauthorized)
 			fmt.Fprint(w, `{"code":401,"message":"Unauthorized"}`)
 			return

@@ -37,6 +37,7 @@ func (p *program) verifiedLogin(c *cli.Context) (login logins.Login, err error) 
 	if login, err = loginFromFlags(c); err != nil {
 		return login, err
 	}
+	p.advice.attempt = &login
 	ctx, cancel := context.WithTimeout(c.Context, cmp.Or(timeoutFlag(c), loginTimeout)*time.Duration(len(hosts)))
 	defer cancel()
 	version, err := p.cluster.Version(ctx) // needs valid credentials, but no scope

@@ -54,7 +54,7 @@ type program struct {
 	hasAPIToken bool           // the credential is an API token
 	apiTokenID  string         // its ID
 	loginsPath  string         // the file of saved logins; empty for none
-	loginInUse  string         // the saved cluster whose credentials are sent, if any
+	advice      loginAdvice    // for a connection or credentials that are refused
 	cluster     *client.Client // set before a command runs
 	resumeKey   *string        // replaces the command's --key if that was the key of --cert
 	members     []api.ID       // the peers, once listMembers has fetched them
@@ -106,6 +106,7 @@ func (p *program) app() *cli.App {
 	cliutil.GroupHelp(app, commandGroups)
 	cliutil.ExtendDurations(app)
 	cliutil.ShortenUsageErrors(app, usagef)
+	cliutil.AdviseOnFlag(app, "pin ls", "type", pinTypeAdvice)
 	return app
 }
 

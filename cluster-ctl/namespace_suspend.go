@@ -38,8 +38,8 @@ func namespaceSuspendCommand(p *program) *cli.Command {
 func (p *program) suspendSites(c *cli.Context, name string) error {
 	err := p.printNamespace(p.cluster.SuspendSites(c.Context, name, c.String("reason")))
 	if err == nil && !p.JSON {
-		p.Notef("sites that it only follows stay online, because they may belong to others; "+
-			"list them with 'cluster-ctl --namespace %s follow ls', and block one with 'cluster-ctl deny add'", name)
+		p.Notef("its own IPNS names, and domains that point to them, are offline. Other sites that it follows may stay online: "+
+			"check those in 'cluster-ctl --namespace %s follow ls', and block one with 'cluster-ctl deny add --reason TEXT DOMAIN'", name)
 	}
 	return err
 }

@@ -59,6 +59,9 @@ func peersRmCommand(p *program) *cli.Command {
 			if c.Bool("warnings-only") {
 				warnings, err := p.cluster.RemovalWarnings(c.Context, id)
 				return printResult(&p.Screen, warnings, err, func(w io.Writer, warnings []string) {
+					if len(warnings) == 0 {
+						p.Notef("no warnings; the peer was not removed")
+					}
 					for _, text := range warnings {
 						fmt.Fprintln(w, show.Sentence(text))
 					}

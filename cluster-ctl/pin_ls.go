@@ -122,7 +122,8 @@ func changesCommand(p *program) *cli.Command {
 		Usage: "List changes to the pinset since a log index",
 		Description: "Prints one line per change: its log index, the CID, and whether the CID is now in the pinset (ADDED) or not (REMOVED). " +
 			"Use 'cluster-ctl status' to see whether peers have the content.\n\n" +
-			"About the last 100,000 changes are kept; the error for an older index explains how to continue. One index can have " +
+			"About the last 250,000 changes are kept, from at most about 100,000 log indexes; " +
+			"the error for an older index explains how to continue. One index can have " +
 			"many changes, so resume from the last index that was followed by a higher one.\n\n" +
 			"Example:\n  cluster-ctl changes --since 1200 --follow",
 		Flags: []cli.Flag{

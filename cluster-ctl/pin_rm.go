@@ -25,6 +25,7 @@ func pinRmCommand(p *program) *cli.Command {
 		Usage:     "Unpin a CID or IPFS path",
 		ArgsUsage: "CID|PATH",
 		Description: "Removes the pin from the namespace. A CID loses all its names; with --name, it stays pinned under the others. " +
+			"If the namespace has a trash, the pin goes there, and 'cluster-ctl trash restore CID' brings it back. " +
 			"Blocks that no other pin needs stay on disk until 'cluster-ctl ipfs gc' runs " +
 			"or a peer is low on space.\n\nExamples:\n  cluster-ctl pin rm CID\n  cluster-ctl pin rm --name photos\n  cluster-ctl pin rm --from cids.txt --dry-run",
 		Flags: slices.Concat([]cli.Flag{pinNameFlag(), &cli.BoolFlag{Name: "force", Usage: "unpin even if the pin is protected"},

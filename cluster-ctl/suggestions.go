@@ -2,6 +2,9 @@ package main
 
 import "github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 
+// pinTypeAdvice answers the flag of 'ipfs pin ls --type'.
+const pinTypeAdvice = "'cluster-ctl pin ls' lists recursive and direct pins together, and --enc csv shows the mode of each"
+
 // suggestions covers what users of ipfs, aws and restic type. Typos, synonyms such as "list" for "ls",
 // and subcommands without their group need no entry.
 var suggestions = cliutil.Suggestions{

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"slices"
+	"strings"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
@@ -64,6 +65,8 @@ func (p *program) syncOptions(c *cli.Context) (o dirsync.Options, err error) {
 	o = dirsync.Options{Hidden: c.Bool("hidden"), Keep: c.Int("keep"), Force: c.Bool("force"), Publish: c.String("publish"), DryRun: c.Bool("dry-run")}
 	given, err := oneArg(c, "directory or file")
 	switch {
+	case c.NArg() == 2 && strings.Contains(c.Args().Get(1), "://"):
+		return o, usagef("%s uploads to the cluster and takes no destination; try 'cluster-ctl sync DIR --name NAME'", c.Command.HelpName)
 	case err != nil:
 		return o, err
 	case c.String("name") == "":

@@ -26,7 +26,7 @@ func ReorderArgs(app *cli.App, args []string) []string {
 	globals := flagTable(app.Flags)
 	path, flags, local, rest := []string{}, []string{}, []string{}, []string{}
 	commands, own := app.Commands, map[string]bool{}
-	tail := args[1:]
+	tail, wantsHelp := args[1:], false
 	for len(tail) > 0 {
 		arg := tail[0]
 		tail = tail[1:]
@@ -50,6 +50,7 @@ func ReorderArgs(app *cli.App, args []string) []string {
 			rest = append(rest, arg)
 			continue
 		}
+		wantsHelp = wantsHelp || isOwn && !hasValue && (name == "help" || name == "h")
 		target := &local
 		if !isOwn && (isGlobal || len(path) == 0) {
 			target, takes = &flags, global
@@ -59,6 +60,9 @@ func ReorderArgs(app *cli.App, args []string) []string {
 			*target = append(*target, tail[0])
 			tail = tail[1:]
 		}
+	}
+	if wantsHelp && len(commands) == 0 {
+		rest = nil // the parser would take an argument for a help topic
 	}
 	out := append([]string{args[0]}, flags...)
 	out = append(out, path...)

@@ -1,6 +1,7 @@
 package cliutil
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -22,6 +23,19 @@ func ShortenUsageErrors(app *cli.App, usagef UsageErrorf) {
 	}
 	app.OnUsageError = explain
 	Walk(app.Commands, func(c *cli.Command) { c.OnUsageError = explain })
+}
+
+// AdviseOnFlag adds advice to the error for a flag of another tool that the command at path lacks.
+// Call it after ShortenUsageErrors.
+func AdviseOnFlag(app *cli.App, path, flag, advice string) {
+	command, _ := Find(app.Commands, strings.Fields(path))
+	explain := command.OnUsageError
+	command.OnUsageError = func(c *cli.Context, err error, isSubcommand bool) error {
+		if strings.HasSuffix(err.Error(), "not defined: -"+flag) {
+			err = fmt.Errorf("%w; %s", err, advice)
+		}
+		return explain(c, err, isSubcommand)
+	}
 }
 
 // Walk calls do for each command and, recursively, for its subcommands.
