@@ -328,7 +328,7 @@ func TestBitswapTakesOverAStream(t *testing.T) {
 
 // No CAR keeps a reader from returning the right blocks.
 func FuzzGatewayCAR(f *testing.F) {
-	r := newGatewayRig(f, nil)
+	r := newGatewayRig(f, nil, "good")
 	f.Add(r.encode(r.below(r.root)[:5]))
 	f.Add([]byte("\xff\xff\xff\xff\x0f"))
 	f.Fuzz(func(t *testing.T, data []byte) { newGatewayRig(t, onCARs(answering(200, nil, data)), "odd").readAll() })
@@ -407,7 +407,7 @@ func (e *repeating) Read(into []byte) (int, error) {
 }
 
 func TestEndlessCARs(t *testing.T) {
-	r := newGatewayRig(t, nil)
+	r := newGatewayRig(t, nil, "good")
 	header, padded := r.encode(nil), bytes.NewBuffer(slices.Clone(car.Pragma))
 	section := r.encode([]blocks.Block{merkledag.NewRawNode(make([]byte, 64<<10))})[len(header):]
 	_, err := car.NewHeader(1).WithDataPadding(1 << 50).WriteTo(padded)
