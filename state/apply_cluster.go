@@ -67,7 +67,7 @@ func (t *tx) raiseVersion(op *statepb.RaiseVersionOp) (Result, error) {
 	recorded, before := t.recordsEvents(), t.version()
 	t.meta.CommandVersion = max(t.meta.CommandVersion, op.Version)
 	passes := func(version uint32) bool { return before < version && version <= t.version() }
-	if passes(layout.NameChargeSince) || passes(layout.TrashPaysSince) {
+	if passes(layout.NameChargeSince) || passes(layout.TrashPaysSince) || passes(layout.FollowChargeSince) {
 		if err := t.discountNames(before); err != nil {
 			return Result{}, err
 		}

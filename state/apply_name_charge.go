@@ -82,12 +82,12 @@ func (t *tx) discountOf(namespace string, earlier uint32) (discount uint64, err 
 	return discount, nil
 }
 
-// nameTargets returns the CIDs on which the names of a namespace have claims, or had them before this entry.
+// nameTargets returns the CIDs on which the names and follows of a namespace have claims, or had them before this entry.
 func (t *tx) nameTargets(namespace string) (map[cid.Cid]bool, error) {
 	targets, prefix := map[cid.Cid]bool{}, layout.Scope(layout.PrefixClaim, namespace)
 	add := func(key, _ []byte) error {
 		c, ref, err := layout.ParseClaimKey(key)
-		if layout.IsNameKey([]byte(ref.Key)) {
+		if layout.IsTargetKey([]byte(ref.Key), t.version()) {
 			targets[c] = true
 		}
 		return err

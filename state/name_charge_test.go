@@ -14,6 +14,8 @@ import (
 
 const nameKey, otherNameKey = "name0123456789abcdef01234567", "name76543210fedcba9876543210"
 
+const followKey, otherFollowKey = "follow0123456789abcdef0123", "follow3210fedcba9876543210"
+
 func sizedClaim(namespace string, n int, key string, bytes uint64) api.Claim {
 	claim := testClaim(namespace, n, key)
 	claim.Bytes, claim.Pending = bytes, bytes == 0
@@ -95,6 +97,27 @@ func TestPublishingAnUploadNeedsNoFurtherQuota(t *testing.T) {
 	wantCharge(t, p, "a", 600)
 }
 
+func TestFollowingAnUploadNeedsNoFurtherQuota(t *testing.T) {
+	p, revision := withNamespaces(t, vfs.NewMem()), uint64(0)
+	accept(t, p, state.PutNamespaceCommand{Name: "a", Change: api.NamespaceChange{MaxBytes: new(uint64(600))}, At: epoch})
+	for _, key := range []string{"", nameKey, followKey, otherFollowKey} {
+		revision = accept(t, p, putClaim(sizedClaim("a", 1, key, 600), revision))[0].Pin.Revision
+		wantCharge(t, p, "a", 600)
+	}
+	for _, key := range []string{"follow", followKey + "0", "entry0123456789abcdef"} {
+		refuse(t, p, putClaim(sizedClaim("a", 1, key, 600), revision), api.CodeOverQuota, "needs 600 more")
+	}
+	refuse(t, p, putClaim(sizedClaim("a", 2, followKey, 600), 0), api.CodeOverQuota, "needs 600 more")
+	revision = accept(t, p, putClaim(sizedClaim("b", 1, followKey, 600), revision))[0].Pin.Revision
+	wantCharge(t, p, "b", 600)
+	for _, key := range []string{"", nameKey, followKey} { // the last follow pays
+		revision = accept(t, p, deleteClaim("a", 1, key, revision, false))[0].Pin.Revision
+		wantCharge(t, p, "a", 600)
+	}
+	accept(t, p, deleteClaim("a", 1, otherFollowKey, revision, false))
+	wantCharge(t, p, "a", 0)
+}
+
 func TestTrashPaysForTheTargetOfAName(t *testing.T) {
 	p := withNamespaces(t, vfs.NewMem())
 	quota := func(bytes uint64) {
@@ -133,7 +156,8 @@ func TestChargesOfNamesMatchARecount(t *testing.T) {
 		for range 25 {
 			var commands []command
 			for _, n := range rng.Perm(3) {
-				commands = append(commands, randomClaimChange(rng, p, n, version), setSize("a", n, nameKey, 400), setSize("b", rng.IntN(3), "", 200))
+				commands = append(commands, randomClaimChange(rng, p, n, version), setSize("a", n, nameKey, 400), setSize("a", n, followKey, 500),
+					setSize("b", rng.IntN(3), "", 200))
 			}
 			if rng.IntN(8) == 0 {
 				version = versions[1]
@@ -160,7 +184,7 @@ func randomClaimChange(rng *rand.Rand, p *state.Pinset, n int, version uint32) c
 			return moveClaim(claim, trash.Original(claim), pin.Revision)
 		}
 	}
-	key := []string{"", "k", nameKey, otherNameKey}[rng.IntN(4)]
+	key := []string{"", "k", nameKey, otherNameKey, followKey, otherFollowKey}[rng.IntN(6)]
 	return putClaim(sizedClaim([]string{"a", "b"}[rng.IntN(2)], n, key, 300*rng.Uint64N(3)), pin.Revision)
 }
 
@@ -168,7 +192,7 @@ func recountCharge(p *state.Pinset, namespace string, version uint32) (total uin
 	for n := range 3 {
 		var others, named uint64
 		for _, claim := range must(p.ClaimsOf(namespace, testCid(n))) {
-			if version >= 13 && claim.ID.IsName() {
+			if version >= 13 && claim.ID.IsName() || version >= 18 && (claim.ID.Key == followKey || claim.ID.Key == otherFollowKey) {
 				named = max(named, claim.Bytes)
 			} else {
 				others += claim.Bytes

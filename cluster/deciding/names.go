@@ -1,8 +1,6 @@
 package deciding
 
 import (
-	"fmt"
-
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 )
@@ -13,7 +11,7 @@ func (c *Decider) namedWarning(by api.Caller, pin api.Pin) string {
 		return ""
 	}
 	if named := c.onlyNames(by, pin.Cid); len(named) > 0 {
-		return fmt.Sprintf("%s stays pinned, because %s", pin.Cid, claims.KeptByName(named))
+		return claims.NamedWarning(c.deps.State, named)
 	}
 	return ""
 }

@@ -3,10 +3,12 @@
 package e2e
 
 import (
+	"encoding/json"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
@@ -28,9 +30,21 @@ func TestDomainsWithAutomaticTLS(t *testing.T) {
 	}
 
 	carol.Shell(`mkdir public; echo first >public/index.html
-		cluster-ctl sync public --name www --publish www --keep 3
-		for host in removed late www; do cluster-ctl follow add $host.carol.test --wait; done
+		cluster-ctl sync public --name www --publish www --keep 3`)
+	charged := func() uint64 {
+		t.Helper()
+		var report api.UsageReport
+		if err := json.Unmarshal([]byte(carol.Run("cluster-ctl", "usage", "--enc", "json")), &report); err != nil {
+			t.Fatal(err)
+		}
+		return report.Usage.Bytes
+	}
+	before := charged()
+	carol.Shell(`for host in removed late www; do cluster-ctl follow add $host.carol.test --wait; done
 		cluster-ctl follow rm removed.carol.test`)
+	if after := charged(); before == 0 || after != before {
+		t.Errorf("the site is charged %d bytes with its domains, and %d without", after, before)
+	}
 	visit("http://www.carol.test", "first")
 	carol.Shell(`echo second >public/index.html; cluster-ctl sync public --name www --publish www --keep 3`)
 	visit("https://www.carol.test", "second")

@@ -22,6 +22,13 @@ func WithoutNames(all []api.Claim) []api.Claim {
 	return Without(all, func(claim *api.Claim) bool { return claim.ID.IsName() })
 }
 
+// IsTarget reports whether a claim is charged only for the bytes that no other claim of its namespace pays for:
+// it keeps the target of an IPNS name or a version of a follow. The state machine has the same rule.
+func IsTarget(claim api.Claim, version uint32) bool {
+	follows := len(claim.ID.Key) == 26 && strings.HasPrefix(claim.ID.Key, "follow")
+	return claim.ID.IsName() || follows && version >= api.PromisesSince && claim.Trashed == nil
+}
+
 // Removable returns those of a namespace's claims on a CID that an unpin of the CID removes. It leaves the claims
 // of IPNS names. Force removes them too, unless the name would pin the CID again: GC could run in between.
 func Removable(pinset *state.Pinset, own []api.Claim, force bool) []api.Claim {
@@ -58,10 +65,25 @@ func KeptByName(named []api.Claim) string {
 	return fmt.Sprintf("a record of the IPNS name %s may point to it until %s", label, last.ExpireAt.UTC().Format(time.RFC3339))
 }
 
+// NamedWarning is the warning for an unpin that leaves only the claims of IPNS names.
+func NamedWarning(pinset *state.Pinset, named []api.Claim) string {
+	warning := fmt.Sprintf("%s stays pinned, because %s", named[0].ID.Cid, KeptByName(named))
+	if anyInUse(pinset, named) {
+		return warning
+	}
+	return warning + "; " + forceRemedy
+}
+
+const forceRemedy = "to unpin it anyway use 'cluster-ctl pin rm --force', or force=true in the REST API"
+
+func anyInUse(pinset *state.Pinset, named []api.Claim) bool {
+	return slices.ContainsFunc(named, func(claim api.Claim) bool { return inUse(pinset, claim) })
+}
+
 // NamedError is the error for an unpin that removes nothing, because there are only the claims of IPNS names.
 func NamedError(pinset *state.Pinset, named []api.Claim) *api.Error {
-	remedy := "to unpin it anyway use 'cluster-ctl pin rm --force', or force=true in the REST API"
-	if slices.ContainsFunc(named, func(claim api.Claim) bool { return inUse(pinset, claim) }) {
+	remedy := forceRemedy
+	if anyInUse(pinset, named) {
 		remedy = "first publish another complete target, or remove the name"
 	}
 	return api.Errorf(api.CodeProtected, "%s is protected, because %s; %s", named[0].ID.Cid, KeptByName(named), remedy)

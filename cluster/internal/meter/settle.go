@@ -86,11 +86,11 @@ func (m *Meter) plan(b *batch, o *observation) error {
 				claim.Limit, complete = limit, false
 				put = append(put, claim)
 			}
-		case claim.ID.IsName() && m.paidByTrash(set, claim.Namespace, size):
+		case m.isTarget(claim) && m.paidByTrash(set, claim.Namespace, size) && !exceedsOwnMaxSize(set, claim, size):
 			put = append(put, claims.Completed(claim, size))
 		case m.isOversized(b, o, set, claim, size), exceedsOwnMaxSize(set, claim, size):
 			// It stays pending and uncharged, as if its fetch had stopped (INV-ISOLATED).
-		case claim.ID.IsName() && slices.ContainsFunc(claims.WithoutNames(set.Of(claim.Namespace)), isRecursive):
+		case m.isTarget(claim) && m.paidByAnother(slices.Concat(set.Claims, put), claim.Namespace):
 			put = append(put, claims.Completed(claim, size)) // the other claim pays for the content
 		default:
 			if code := m.defaultCode(m.namespace(b, claim.Namespace), set, claim, size); code != "" {
@@ -132,9 +132,17 @@ func (m *Meter) defaultCode(namespace api.Namespace, set claims.Set, claim api.C
 	return namespace.Erasure
 }
 
-func isRecursive(claim api.Claim) bool { return claim.Options.Mode == api.ModeRecursive }
+func (m *Meter) isTarget(claim api.Claim) bool { return claims.IsTarget(claim, m.State.Version()) }
 
-// paidByTrash reports whether a name's target of a size costs a namespace nothing, because its trash has that content.
+// paidByAnother reports whether one of the claims on a CID pays for a pending target of a namespace. If there are
+// only targets, the first to be measured does.
+func (m *Meter) paidByAnother(all []api.Claim, namespace string) bool {
+	return slices.ContainsFunc(all, func(other api.Claim) bool {
+		return other.Namespace == namespace && other.Options.Mode == api.ModeRecursive && (!other.Pending || !m.isTarget(other))
+	})
+}
+
+// paidByTrash reports whether a target of a size costs a namespace nothing, because its trash has that content.
 func (m *Meter) paidByTrash(set claims.Set, namespace string, size uint64) bool {
 	return m.State.Version() >= api.PromisesSince &&
 		slices.ContainsFunc(set.Of(trash.Of(namespace)), func(entry api.Claim) bool { return entry.Bytes >= size })

@@ -41,7 +41,7 @@ func digest(text string) string {
 }
 
 // claimKey returns the key of the claims of r. It depends only on the name, so a follow that is added
-// again takes over the versions that were kept.
+// again takes over the versions that were kept. The state machine charges a claim by its prefix and length.
 func (r *record) claimKey() string { return managed.FollowKind + digest(r.name) }
 
 // versions returns the pinned versions of a follow, newest first.

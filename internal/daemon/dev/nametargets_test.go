@@ -46,6 +46,7 @@ func TestTargetsOfNames(t *testing.T) {
 		return c
 	}
 	t.Run("upload", func(t *testing.T) { testPublishedUpload(t, customer(t, "a")) })
+	t.Run("follow", func(t *testing.T) { testFollowedUpload(t, customer(t, "d")) })
 	t.Run("pin update", func(t *testing.T) { testUpdateOfTarget(t, customer(t, "c")) })
 	t.Run("missing path", func(t *testing.T) { testMissingTarget(t, customer(t, "b")) })
 }
@@ -69,7 +70,7 @@ func testPublishedUpload(t *testing.T, c tenant) {
 		for result, err := range c.Bulk(ctx, unpin, key) {
 			if must(0, err)(t); key == "second" {
 				wantCode(t, "unpinning a name's target in bulk", result.Err, api.CodeProtected)
-			} else if !strings.Contains(result.Warning(), "target of the IPNS name site") {
+			} else if !strings.HasSuffix(result.Warning(), "target of the IPNS name site") {
 				t.Errorf("the result is %s", result.JSON)
 			}
 		}
@@ -87,7 +88,7 @@ func testPublishedUpload(t *testing.T, c tenant) {
 	c.pinAndWait(root, api.PinOptions{})
 	must(c.publish(c.addSite("next", false), ""))(t)
 	eventually(t, "the earlier target expires", func() bool { return c.previewUnpin(root, false).KeptBy == nil })
-	if warning := must(c.Unpin(ctx, root))(t).Warning; !strings.Contains(warning, "may point to it until") {
+	if warning := must(c.Unpin(ctx, root))(t).Warning; !strings.Contains(warning, "may point to it until") || !strings.Contains(warning, "--force") {
 		t.Errorf("the warning is %q", warning)
 	}
 	must(c.UnpinPath(ctx, root.String(), client.UnpinOptions{Force: true}))(t)
@@ -95,6 +96,18 @@ func testPublishedUpload(t *testing.T, c tenant) {
 		t.Error("force left an earlier target")
 	}
 	must(0, connectAs(t, c.peer, api.Token{}).RemoveNamespace(ctx, "a", true))(t)
+}
+
+// testFollowedUpload follows the name of an upload that takes two thirds of a quota.
+func testFollowedUpload(t *testing.T, c tenant) {
+	ctx := t.Context()
+	root := c.addSite(strings.Repeat("y", 10_000), false)
+	charged := must(c.Namespace(ctx, "d"))(t).Usage.Bytes
+	follow := must(c.AddFollow(ctx, api.FollowSpec{Name: must(c.publish(root, ""))(t).Name}))(t)
+	c.awaitFollow(follow.Name, api.FollowCurrent, 1)
+	if usage := must(c.Namespace(ctx, "d"))(t).Usage; usage.Bytes != charged || usage.Pins != 3 {
+		t.Errorf("the usage is %+v; the upload had %d bytes", usage, charged)
+	}
 }
 
 // testUpdateOfTarget updates the customer's own pin of a name's target. The name keeps its pin, and lends no protection.

@@ -188,7 +188,8 @@ func (r *run) checkUsage(namespace string, usage api.NamespaceUsage) *Failure {
 	return nil
 }
 
-// bill returns the most or the least that claims cost. The target of a name costs nothing beside another claim.
+// bill returns the most or the least that claims cost. The target of a name and the version of a follow cost
+// nothing beside another claim.
 func (m *promises) bill(match func(claimID, claim) bool, most bool) (usage api.NamespaceUsage) {
 	targets, others := map[string]uint64{}, map[string]uint64{}
 	for _, id := range m.ids(match) {
@@ -197,7 +198,7 @@ func (m *promises) bill(match func(claimID, claim) bool, most bool) (usage api.N
 		if !most && !c.stored() {
 			size = 0
 		}
-		if id.is(byName) {
+		if id.is(byName) || id.is(byFollow) || id.is(byKeeping) {
 			targets[id.item] = max(targets[id.item], size)
 		} else {
 			others[id.item] += size

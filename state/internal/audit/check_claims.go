@@ -114,7 +114,7 @@ func (k *checker) readClaims() error {
 			onCid, named = onCid[:0], false
 		}
 		usage.Bytes -= layout.NameExcess(onCid, name, version)
-		if onCid = append(onCid, claim); !named && layout.IsNameKey(claim.Key) {
+		if onCid = append(onCid, claim); !named && layout.IsTarget(claim, version) {
 			entries, err := k.trashEntries(name, c)
 			if err != nil {
 				return err
