@@ -1,12 +1,14 @@
 package claims
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -41,7 +43,11 @@ func inUse(pinset *state.Pinset, claim api.Claim) bool {
 		return false
 	}
 	record, err := pinset.Record(state.RecordKey{Kind: nameRecordKind, Namespace: claim.Namespace, Name: claim.Options.Metadata[nameMetadataKey]})
-	return err != nil || record.Revision != 0
+	if err != nil || record.Revision == 0 {
+		return err != nil
+	}
+	var name managed.Name
+	return json.Unmarshal([]byte(record.Value), &name) != nil || !name.Removed
 }
 
 // Lasting returns the claims without those of names' earlier targets, which expire by themselves and so do not
