@@ -13,7 +13,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -46,7 +45,7 @@ func secretCommand(p *program) *cli.Command {
 				if err != nil {
 					return err
 				}
-				return show.SecretStatus(&p.Screen, status)
+				return printSecretStatus(&p.Screen, status)
 			},
 		})
 }
@@ -66,7 +65,7 @@ func (p *program) rotateSecret(c *cli.Context) (err error) {
 		p.Notef("Now give the new value to every peer as CLUSTER_SECRET. No restart is needed.")
 	}
 	status, unconfirmed := p.awaitSecret(c.Context, status)
-	if err := show.SecretStatus(&p.Screen, status); err != nil || unconfirmed == nil {
+	if err := printSecretStatus(&p.Screen, status); err != nil || unconfirmed == nil {
 		return err
 	}
 	return fmt.Errorf("the secret was replaced, but not all running peers have confirmed it; "+
