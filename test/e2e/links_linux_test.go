@@ -86,7 +86,8 @@ func shareInBrowser(t *testing.T, d *fixture.Deployment) {
 		b.open("/cluster/ui/pins?order=largest&status=pinned", 200)
 		b.waitText("#results td.lead", "site\nlast\nfirst")
 		b.open("/cluster/ui/pins", 200)
-		for _, step := range [][2]string{{"created", "last\nsite\nfirst"}, {"created", "first\nsite\nlast"},
+		b.waitText("#results td.lead", "last\nsite\nfirst")
+		for _, step := range [][2]string{{"created", "first\nsite\nlast"}, {"created", "last\nsite\nfirst"},
 			{"size", "site\nlast\nfirst"}, {"size", "first\nlast\nsite"}} {
 			b.follow("#by-"+step[0], 200)
 			b.waitText("#results td.lead", step[1])
