@@ -91,6 +91,9 @@ func (p *program) removePeer(ctx context.Context, req api.RemoveRequest) error {
 	if err == nil && unchecked != nil {
 		p.Notef("warning: the peer could not be checked for data that only it has (%s); keep its data directory", show.Sentence(unchecked.Error()))
 	}
+	if err == nil {
+		p.Notef("The peer was removed. 'cluster-ctl repair status' shows the copying of its pins.")
+	}
 	return err
 }
 

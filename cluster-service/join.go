@@ -122,7 +122,7 @@ func tokenCommand(p program) *cli.Command {
 				}
 				if token, err := join.ParseToken(answer.Token); err == nil && token.Local() {
 					fmt.Fprintln(p.err, "warning: the cluster listens only on loopback, so only a peer on this machine can join; "+
-						"for other machines, set cluster.listen (such as CLUSTER_CLUSTER_LISTEN=/ip4/0.0.0.0/tcp/9096), "+
+						"for other machines, check that this one has a network address, set cluster.listen (such as CLUSTER_CLUSTER_LISTEN=/ip4/0.0.0.0/tcp/9096), "+
 						"restart the peer and create a new token")
 				}
 				if c.String("enc") == "json" {

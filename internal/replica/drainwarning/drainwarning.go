@@ -2,8 +2,10 @@ package drainwarning
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"time"
 
@@ -64,6 +66,9 @@ func (c Checker) ask(ctx context.Context, id peer.ID) []string {
 	defer cancel()
 	warnings, err := c.Remote(ctx, id)
 	if err != nil { // the peer is down or runs an older version
+		if slices.ContainsFunc(c.View(), func(v api.PeerView) bool { return v.Report.Peer == id && v.State == api.PeerDown }) {
+			err = errors.New("it is down") // instead of the dial error of each address
+		}
 		return []string{uncheckedWarning(err)}
 	}
 	return warnings
