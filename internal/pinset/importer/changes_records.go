@@ -67,6 +67,7 @@ func (i *Importer) chooseRecords() {
 			change.Detail, change.Outcome = "was being removed, so only its pins come back", Kept
 			i.changes = append(i.changes, change)
 			i.omitted[saved.RecordKey] = true
+		case saved.Kind == offlineKind: // see chooseOfflineSites
 		case name.Removed: // the record only keeps the name's sequence
 		case i.Exists(saved.RecordKey):
 			i.omitted[saved.RecordKey] = i.keepsExisting(change, i.present.values[saved.RecordKey], saved.Value)

@@ -34,9 +34,10 @@ func (i *Importer) selectRecords(all []state.Record) {
 	}
 }
 
-// standsForPins reports whether a record, such as a follow, lets --replace accept a file without pins.
+// standsForPins reports whether a record, such as a follow, lets --replace accept a file without pins. A deny
+// rule pins nothing, but release 0.4 accepts it too.
 func (i *Importer) standsForPins(r backup.Record) bool {
-	return i.scope.selects(r.Stored.Namespace) && r.Stored.Kind != managed.TrafficKind
+	return i.scope.selects(r.Stored.Namespace) && slices.Contains([]string{followKind, publicationKind, nameKind, denyKind}, r.Stored.Kind)
 }
 
 // planRecords checks that a cluster with a command version can store the records. A peer of an earlier
@@ -56,7 +57,7 @@ func (i *Importer) planRecords(version uint32) error {
 // compareRecord adds a record of the cluster to those that --replace removes, if the import covers its
 // namespace and the file lacks it.
 func (i *Importer) compareRecord(key state.RecordKey) {
-	if key.Kind == managed.TrafficKind { // an import never lowers a bill
+	if key.Kind == managed.TrafficKind || key.Kind == offlineKind { // an import never lowers a bill or ends a takedown
 		return
 	}
 	if _, covered := i.scope.sourceOf(key.Namespace); covered && i.Replace && !i.keepsRecord(key) {

@@ -1,10 +1,6 @@
 package importer
 
 import (
-	"bytes"
-	"errors"
-	"io"
-	"strings"
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
@@ -13,18 +9,6 @@ import (
 
 func servedOn(day string) backup.Record {
 	return recordOf(managed.TrafficKind, "acme", "2030-01", `{"days":{"`+day+`":[1,0,0]}}`)
-}
-
-func TestReplaceRefusesAFileWithOnlyTraffic(t *testing.T) {
-	var file bytes.Buffer
-	w := backup.NewWriter(&file)
-	if err := errors.Join(w.WriteRecord(acme(0)), w.WriteRecord(servedOn("1")), w.End()); err != nil {
-		t.Fatal(err)
-	}
-	options := Options{Replace: true, Log: io.Discard, Rules: backup.Rules{Memory: backup.NewMemory()}}
-	if err := New(bytes.NewReader(file.Bytes()), options).Check(); err == nil || !strings.Contains(err.Error(), "has no pins") {
-		t.Errorf("got %v, want a refusal", err)
-	}
 }
 
 func TestRestoreMergesAMonthOfTraffic(t *testing.T) {

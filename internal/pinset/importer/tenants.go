@@ -43,7 +43,12 @@ func (i *Importer) planTenants(ctx context.Context) (current TenantsResult, err 
 	for _, token := range i.tenants.Tokens {
 		needed = append(needed, token.Namespace)
 	}
-	return current, i.planNamespaces(current.Namespaces, needed)
+	saved := i.tenants.Namespaces
+	if err := i.planNamespaces(current.Namespaces, needed); err != nil {
+		return current, err
+	}
+	i.chooseOfflineSites(saved)
+	return current, nil
 }
 
 // checkSupported checks that the cluster's command version has all that the input needs.
