@@ -1,6 +1,8 @@
 package dev
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/multiformats/go-multihash"
@@ -28,4 +30,26 @@ func TestUnusedNamesGoWithTheirNamespace(t *testing.T) {
 	refused("a name")
 	must(0, admin.RemoveOwnedName(ctx, "site"))(t)
 	must(0, c.admin().RemoveNamespace(ctx, "a", false))(t)
+}
+
+func TestOriginsAndOfflineSitesGoWithTheirNamespace(t *testing.T) {
+	p, ctx := startPeers(t, 1, freeShift(t, 1))[0], t.Context()
+	c, admin, id := newTenant(t, p, "a", api.NamespaceChange{}), adminIn(t, p, "a"), rawCid(t, multihash.IDENTITY, 1)
+	const origin = "https://app.example.org"
+	want := func(present bool) {
+		t.Helper()
+		allowed := strings.Contains(fmt.Sprint(must(admin.Settings(ctx))(t)), origin)
+		if offline := must(admin.Namespace(ctx, "a"))(t).Suspension.SitesOffline; allowed != present || offline != present {
+			t.Errorf("origin allowed: %t, sites offline: %t, want %t", allowed, offline, present)
+		}
+	}
+	c.pinAndWait(id, api.PinOptions{})
+	must(admin.ChangeSettings(ctx, api.SettingsChange{Set: map[string]string{"restapi.origins": origin}}))(t)
+	must(c.admin().SuspendSites(ctx, "a", "phishing"))(t)
+	wantCode(t, "remove a namespace with a pin", c.admin().RemoveNamespace(ctx, "a", false), api.CodeConflict)
+	want(true)
+	must(admin.Unpin(ctx, id))(t)
+	must(0, c.admin().RemoveNamespace(ctx, "a", false))(t)
+	must(c.admin().CreateNamespace(ctx, "a", api.NamespaceChange{}))(t)
+	want(false)
 }

@@ -50,18 +50,43 @@ func (s *Service) RemoveNamespace(ctx context.Context, name string, force bool) 
 		return err
 	}
 	err := s.cluster.RemoveNamespace(ctx, name, force)
+	removed := map[state.RecordKey]state.Record{}
 	// A publisher that has just ended may still pin an index.
 	for attempt := 0; s.unused != nil && errors.Is(err, api.ErrConflict) && attempt < 3; attempt++ {
-		if err := s.removeUnused(ctx, name); err != nil {
-			return err
+		if err = s.removeUnused(ctx, name, removed); err != nil {
+			break
 		}
 		err = s.cluster.RemoveNamespace(ctx, name, false)
 	}
-	return err
+	if err != nil { // for example, a pin has arrived meanwhile
+		return cmp.Or(s.putBack(ctx, removed), err)
+	}
+	return nil
 }
 
-// removeUnused removes the records and claims of a namespace if all are unused.
-func (s *Service) removeUnused(ctx context.Context, name string) error {
+// putBackTimeout limits putBack, which continues if the client has left.
+const putBackTimeout = 30 * time.Second
+
+// putBack stores the records of a namespace again after its removal has failed. It cannot restore a secret.
+func (s *Service) putBack(ctx context.Context, removed map[state.RecordKey]state.Record) (failure error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), putBackTimeout)
+	defer cancel()
+	for key, record := range removed {
+		if record.HasSecret {
+			continue
+		}
+		err := s.cluster.ChangeRecord(ctx, state.RecordChange{Key: key, Value: record.Value, Action: key.Kind + "_put"}, api.ClaimID{}, 0)
+		if err != nil && !errors.Is(err, api.ErrConflict) && !errors.Is(err, api.ErrNotFound) { // it exists, or the namespace is gone
+			failure = api.Errorf(api.CodeUnknownOutcome, "namespace %s may remain without its %s record; repeat the removal, or set it again: %w",
+				key.Namespace, key.Kind, err)
+		}
+	}
+	return failure
+}
+
+// removeUnused removes the records and claims of a namespace if all are unused. It adds to removed the records
+// that it may have removed.
+func (s *Service) removeUnused(ctx context.Context, name string, removed map[state.RecordKey]state.Record) error {
 	if err := s.cluster.Barrier(ctx); err != nil {
 		return err
 	}
@@ -75,7 +100,7 @@ func (s *Service) removeUnused(ctx context.Context, name string) error {
 		}
 		indexes = append(indexes, claim.ID)
 	}
-	var changes []state.RecordChange
+	var unused []state.Record
 	for record, err := range s.pinset.Records("", name) {
 		if record.Kind == managed.TrafficKind {
 			continue // it is removed with the namespace
@@ -83,7 +108,7 @@ func (s *Service) removeUnused(ctx context.Context, name string) error {
 		if err != nil || !s.unused(record) {
 			return err
 		}
-		changes = append(changes, state.RecordChange{Key: record.RecordKey, Expect: record.Revision, Remove: true, Action: record.Kind + "_remove"})
+		unused = append(unused, record)
 	}
 	by := caller.Of(ctx)
 	by.Namespace = name
@@ -92,9 +117,12 @@ func (s *Service) removeUnused(ctx context.Context, name string) error {
 			return err
 		}
 	}
-	for _, change := range changes {
+	for _, record := range unused {
+		removed[record.RecordKey] = record
+		change := state.RecordChange{Key: record.RecordKey, Expect: record.Revision, Remove: true, Action: record.Kind + "_remove"}
 		if err := s.cluster.ChangeRecord(ctx, change, api.ClaimID{}, 0); errors.Is(err, api.ErrConflict) { // a worker has changed it
-			return s.removeUnused(ctx, name)
+			delete(removed, record.RecordKey)
+			return s.removeUnused(ctx, name, removed)
 		} else if err != nil {
 			return err
 		}
