@@ -248,6 +248,17 @@ func (c *processes) Import(ctx context.Context, p model.Peer, export []byte, rev
 	return err
 }
 
+func (c *processes) PlanReplace(ctx context.Context, p model.Peer, export []byte) (records int, _ error) {
+	file := filepath.Join(c.d.Dir, "export.ndjson")
+	c.check(os.WriteFile(file, export, 0o600))
+	out, err := c.peers[p.Number].Command(ctx, "cluster-service", "state", "import", "--skip-tokens", "--keep-changes", "--replace", "--dry-run", file).CombinedOutput()
+	if err == nil {
+		_, counts, _ := strings.Cut(string(out), "would remove ")
+		_, err = fmt.Sscanf(counts, "%d pins and %d records", new(int), &records)
+	}
+	return records, err
+}
+
 // emptyDirectory is the first MFS root.
 const emptyDirectory = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"
 

@@ -58,6 +58,8 @@ type Operator interface {
 	Export(context.Context, Peer) ([]byte, error)
 	// Import restores no tokens. It reverts the changes of the given kinds, and keeps the others.
 	Import(ctx context.Context, p Peer, export []byte, revert []string) error
+	// PlanReplace counts the records that an import with --replace would remove. It changes nothing.
+	PlanReplace(ctx context.Context, p Peer, export []byte) (records int, _ error)
 	// Stored returns the blocks in a peer's store, without those that an empty node has.
 	Stored(context.Context, Peer) ([]cid.Cid, error)
 }

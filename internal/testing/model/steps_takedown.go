@@ -56,11 +56,33 @@ func (r *run) suspendSites(s Step) {
 	if !published {
 		return
 	}
+	var export []byte
+	if !r.faulty { // an export needs the latest pinset, and the fault should meet the suspension
+		r.catchUp()
+		export = ask(r, func(ctx context.Context) ([]byte, error) { return r.driver.Export(ctx, r.live[0]) })
+	}
 	r.insist(func(ctx context.Context) error { return ignore(r.admin("").SuspendSites(ctx, s.Namespace, "phishing")) })
 	r.awaitSite(s, name, true)
+	if export != nil {
+		r.checkReplaceLeavesOffline(s, export)
+	}
 	r.insist(func(ctx context.Context) error { return ignore(r.admin("").ResumeNamespace(ctx, s.Namespace)) })
+	r.awaitLeader() // a peer that is cut off would go on refusing the tokens
 	r.awaitSite(s, name, false)
 	time.Sleep(time.Second) // until every peer accepts the tokens
+}
+
+// checkReplaceLeavesOffline plans an import with --replace of an export from just before the suspension. A plan
+// may be refused, for example if the cluster has too few peers for a saved erasure code.
+func (r *run) checkReplaceLeavesOffline(s Step, export []byte) {
+	var removed int
+	err := attempt(func(ctx context.Context) (err error) {
+		removed, err = r.driver.PlanReplace(ctx, r.live[0], export)
+		return err
+	})
+	if r.notef("  plan of --replace: %v", err); err == nil && removed > 0 {
+		r.fail(Permitted, s.id(), "an import with --replace would remove %d records of the suspension", removed)
+	}
 }
 
 func (r *run) denyName(s Step) {

@@ -149,13 +149,24 @@ func (d *modelDriver) Export(ctx context.Context, p model.Peer) ([]byte, error) 
 	return out.Bytes(), err
 }
 
-func (d *modelDriver) Import(ctx context.Context, p model.Peer, export []byte, revert []string) error {
-	i := importer.New(bytes.NewReader(export), importer.Options{Rules: backup.Rules{Memory: backup.NewMemory(), Now: time.Now()},
+func (d *modelDriver) planImport(ctx context.Context, p model.Peer, export []byte, revert []string, replace bool) (*importer.Importer, error) {
+	i := importer.New(bytes.NewReader(export), importer.Options{Rules: backup.Rules{Memory: backup.NewMemory(), Now: time.Now()}, Replace: replace,
 		SkipTokens: true, Choices: importer.Choices{Revert: revert, KeepChanges: true}, Kinds: daemon.RecordKinds(), Log: io.Discard})
 	if err := i.Check(); err != nil {
-		return err
+		return i, err
 	}
-	if err := i.Plan(ctx, d.pinset(p)); err != nil {
+	return i, i.Plan(ctx, d.pinset(p))
+}
+
+func (d *modelDriver) PlanReplace(ctx context.Context, p model.Peer, export []byte) (int, error) {
+	i, err := d.planImport(ctx, p, export, nil, true)
+	_, records := i.Removals()
+	return records, err
+}
+
+func (d *modelDriver) Import(ctx context.Context, p model.Peer, export []byte, revert []string) error {
+	i, err := d.planImport(ctx, p, export, revert, false)
+	if err != nil {
 		return err
 	}
 	if err := i.Apply(ctx); err != nil {
