@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -84,7 +85,7 @@ func (c *Cluster) removeRecords(ctx context.Context, namespace string) error {
 		if err != nil {
 			return err
 		}
-		if record.Kind == kinds.TrafficKind && c.deps.State.Version() >= kinds.TrafficSince {
+		if slices.Contains(kinds.AttachedKinds(c.deps.State.Version()), record.Kind) {
 			continue // it is removed with the namespace
 		}
 		changes = append(changes, state.RecordChange{Key: record.RecordKey, Expect: record.Revision, Remove: true, Action: record.Kind + "_remove"})

@@ -224,14 +224,14 @@ func (t *tx) removeNamespace(op *statepb.RemoveNamespaceOp) (Result, error) {
 	}
 	if kinds, err := t.recordKindsOf(name); err != nil {
 		return Result{}, err
-	} else if kinds = slices.DeleteFunc(kinds, t.isTraffic); len(kinds) > 0 {
+	} else if kinds = slices.DeleteFunc(kinds, t.isAttached); len(kinds) > 0 {
 		return reject(api.CodeConflict, "namespace %s still has %s records; remove them first, or remove it with --force",
 			name, kinds[0]), nil
 	}
 	if err := t.eachAPIToken(name, t.deleteAPIToken); err != nil {
 		return Result{}, err
 	}
-	if err := t.removeTrafficOf(name); err != nil {
+	if err := t.removeAttachedOf(name); err != nil {
 		return Result{}, err
 	}
 	if err := t.removeWebhooksOf(name); err != nil {

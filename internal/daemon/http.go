@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/observing"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/mirror"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/naming"
 	"github.com/holdfast-ipfs/holdfast/internal/content/names"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/reload"
@@ -205,7 +206,7 @@ func (d *Daemon) openHandlers() {
 		d.auth.SetClock(d.cluster.CredentialTime)
 		d.auth.SetDirectory(tokenDirectory{d.state, d.cluster, d.log})
 	}
-	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, OverQuota: d.metrics.OverQuota, Wall: d.now, Unused: goesWithNamespace, IsIndex: mirror.IsIndex})
+	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, OverQuota: d.metrics.OverQuota, Wall: d.now, Unused: naming.IsUnused, IsIndex: mirror.IsIndex})
 	adder := measuredAdder{d.adder, d.metrics, d.scratch}
 	rest := restapi.New(service, adder, restapi.Config{
 		Publications: d.publisher(),

@@ -10,7 +10,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/settings"
 	"github.com/holdfast-ipfs/holdfast/internal/traffic"
-	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // recordMigrationInterval is how often the leader looks for records that are still claims.
@@ -24,11 +23,6 @@ func RecordKinds() records.Restorers {
 
 // RecordKinds implements admin.Peer.
 func (*Daemon) RecordKinds() records.Restorers { return RecordKinds() }
-
-// goesWithNamespace reports whether a record is no reason to keep an otherwise empty namespace.
-func goesWithNamespace(record state.Record) bool {
-	return naming.IsUnused(record) || record.Kind == settings.Kind.Name || denyrules.IsOfflineMark(record)
-}
 
 // records returns the table of replicated records. The cluster must be open.
 func (d *Daemon) records() records.Table { return records.NewTable(d.cluster, d.state) }

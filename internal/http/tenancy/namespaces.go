@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -50,43 +51,18 @@ func (s *Service) RemoveNamespace(ctx context.Context, name string, force bool) 
 		return err
 	}
 	err := s.cluster.RemoveNamespace(ctx, name, force)
-	removed := map[state.RecordKey]state.Record{}
 	// A publisher that has just ended may still pin an index.
 	for attempt := 0; s.unused != nil && errors.Is(err, api.ErrConflict) && attempt < 3; attempt++ {
-		if err = s.removeUnused(ctx, name, removed); err != nil {
-			break
+		if err := s.removeUnused(ctx, name); err != nil {
+			return err
 		}
 		err = s.cluster.RemoveNamespace(ctx, name, false)
 	}
-	if err != nil { // for example, a pin has arrived meanwhile
-		return cmp.Or(s.putBack(ctx, removed), err)
-	}
-	return nil
+	return err
 }
 
-// putBackTimeout limits putBack, which continues if the client has left.
-const putBackTimeout = 30 * time.Second
-
-// putBack stores the records of a namespace again after its removal has failed. It cannot restore a secret.
-func (s *Service) putBack(ctx context.Context, removed map[state.RecordKey]state.Record) (failure error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), putBackTimeout)
-	defer cancel()
-	for key, record := range removed {
-		if record.HasSecret {
-			continue
-		}
-		err := s.cluster.ChangeRecord(ctx, state.RecordChange{Key: key, Value: record.Value, Action: key.Kind + "_put"}, api.ClaimID{}, 0)
-		if err != nil && !errors.Is(err, api.ErrConflict) && !errors.Is(err, api.ErrNotFound) { // it exists, or the namespace is gone
-			failure = api.Errorf(api.CodeUnknownOutcome, "namespace %s may remain without its %s record; repeat the removal, or set it again: %w",
-				key.Namespace, key.Kind, err)
-		}
-	}
-	return failure
-}
-
-// removeUnused removes the records and claims of a namespace if all are unused. It adds to removed the records
-// that it may have removed.
-func (s *Service) removeUnused(ctx context.Context, name string, removed map[state.RecordKey]state.Record) error {
+// removeUnused removes the records and claims of a namespace if all are unused.
+func (s *Service) removeUnused(ctx context.Context, name string) error {
 	if err := s.cluster.Barrier(ctx); err != nil {
 		return err
 	}
@@ -100,15 +76,15 @@ func (s *Service) removeUnused(ctx context.Context, name string, removed map[sta
 		}
 		indexes = append(indexes, claim.ID)
 	}
-	var unused []state.Record
+	var changes []state.RecordChange
 	for record, err := range s.pinset.Records("", name) {
-		if record.Kind == managed.TrafficKind {
+		if slices.Contains(managed.AttachedKinds(s.pinset.Version()), record.Kind) {
 			continue // it is removed with the namespace
 		}
 		if err != nil || !s.unused(record) {
 			return err
 		}
-		unused = append(unused, record)
+		changes = append(changes, state.RecordChange{Key: record.RecordKey, Expect: record.Revision, Remove: true, Action: record.Kind + "_remove"})
 	}
 	by := caller.Of(ctx)
 	by.Namespace = name
@@ -117,12 +93,9 @@ func (s *Service) removeUnused(ctx context.Context, name string, removed map[sta
 			return err
 		}
 	}
-	for _, record := range unused {
-		removed[record.RecordKey] = record
-		change := state.RecordChange{Key: record.RecordKey, Expect: record.Revision, Remove: true, Action: record.Kind + "_remove"}
+	for _, change := range changes {
 		if err := s.cluster.ChangeRecord(ctx, change, api.ClaimID{}, 0); errors.Is(err, api.ErrConflict) { // a worker has changed it
-			delete(removed, record.RecordKey)
-			return s.removeUnused(ctx, name, removed)
+			return s.removeUnused(ctx, name)
 		} else if err != nil {
 			return err
 		}

@@ -17,12 +17,9 @@ import (
 
 // offlineKind marks a namespace whose sites are offline. The mark counts only during a suspension, so the one
 // command that resumes a namespace also brings its sites back.
-var offlineKind = records.Kind[struct{}]{Name: "sites_offline", Limit: 1}
+var offlineKind = records.Kind[struct{}]{Name: managed.SitesOfflineKind, Limit: 1}
 
 const offlineName = "all"
-
-// IsOfflineMark reports whether a record is the one that takes a namespace's sites offline.
-func IsOfflineMark(record state.Record) bool { return record.Kind == offlineKind.Name }
 
 // Sites says whose sites the operator has taken offline. Like Checker, it keeps no copy of the pinset. If that
 // cannot be read, a site counts as offline.

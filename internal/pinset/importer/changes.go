@@ -12,7 +12,7 @@ import (
 // The kinds of changes. Those of records are the names of their records.Kind.
 const (
 	namespaceKind   = "namespace"
-	settingsKind    = "settings"
+	settingsKind    = managed.SettingsKind
 	pinKind         = "pin"
 	denyKind        = "deny"
 	followKind      = managed.FollowKind

@@ -4,10 +4,11 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 )
 
 // offlineKind is the record that takes the sites of a suspended namespace offline; see denyrules.Sites.
-const offlineKind = "sites_offline"
+const offlineKind = managed.SitesOfflineKind
 
 // chooseOfflineSites takes sites offline only in the namespaces that have their saved suspension after the import:
 // it suspends them, or an interrupted one has done so. It runs after planNamespaces.

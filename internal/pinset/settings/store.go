@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 )
 
@@ -20,7 +21,7 @@ const (
 )
 
 // Kind is the kind of both records. Its name is also the kind of change that an import asks about.
-var Kind = records.Kind[Values]{Name: "settings", Limit: 1, Check: func(saved records.Entry[Values]) error {
+var Kind = records.Kind[Values]{Name: managed.SettingsKind, Limit: 1, Check: func(saved records.Entry[Values]) error {
 	if saved.Namespace == records.ClusterWide || saved.Name != namespaceRecord {
 		return errors.New("only the origins of a namespace can be imported")
 	}
