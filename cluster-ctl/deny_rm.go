@@ -21,6 +21,9 @@ func denyRmCommand(p *program) *cli.Command {
 		Description: "Content that is still stored is served again. Removed pins do not return. For a name, a domain or a path below one, " +
 			"it removes the rules that were added for that address, even if the site has changed.\n\nExample:\n  cluster-ctl deny rm CID",
 		Action: withAddress(func(c *cli.Context, address reported.Address) error {
+			if p.deniedAsSite(c.Context, address) {
+				address = reported.Address{Path: address.Site}
+			}
 			if isMutable(address.Path) {
 				return p.allowSite(c, address)
 			}
@@ -34,6 +37,19 @@ func denyRmCommand(p *program) *cli.Command {
 			return p.removeDenyRule(c.Context, api.DenyRule{Cid: target.Cid})
 		}),
 	}
+}
+
+// deniedAsSite reports whether a URL that looks like a gateway's was denied as the page of a site.
+func (p *program) deniedAsSite(ctx context.Context, address reported.Address) bool {
+	if address.Site == "" {
+		return false
+	}
+	for rule, err := range p.cluster.DenyRules(ctx) {
+		if err != nil || addedFor(rule, address.Site) {
+			return true // allowSite reports the error
+		}
+	}
+	return false
 }
 
 // allowSite removes the rules that were added for a mutable address, whatever it points to now.

@@ -21,6 +21,8 @@ const (
 	maxNames = 32
 	// resolveTimeout is below the default timeout of common reverse proxies.
 	resolveTimeout = 45 * time.Second
+	// siteTimeout leaves time for a gateway's URL if the DNS servers of its host do not answer.
+	siteTimeout = 10 * time.Second
 )
 
 // target finds the content at a reported address. If part of the address cannot be resolved it fails, and never
@@ -40,7 +42,34 @@ func (s *Service) target(ctx context.Context, text string) (api.DenyTarget, erro
 			return target, err
 		}
 	}
+	if address.Site != "" && !s.isOnGateway(address.Site) {
+		return s.siteOrGatewayTarget(ctx, address)
+	}
 	return s.resolve(ctx, address.Path)
+}
+
+// siteOrGatewayTarget reads a URL as the cluster's gateway does: a host that is a site serves only that site. Otherwise
+// a customer could put a page at /ipfs/CID on its domain, and have another customer's content denied in its place.
+func (s *Service) siteOrGatewayTarget(ctx context.Context, address reported.Address) (api.DenyTarget, error) {
+	bounded, cancel := context.WithTimeout(ctx, siteTimeout)
+	defer cancel()
+	switch target, err := s.resolve(bounded, address.Site); {
+	case err == nil:
+		return target, nil
+	case errors.Is(err, content.ErrNoEntry): // _redirects may serve any page there
+		return api.DenyTarget{}, api.Errorf(api.CodeNotFound, "the host of this URL is a site that has no file %.300q; "+
+			"deny the site or one of its files, or if the host is also a gateway, give %.300q", address.Site, address.Path)
+	}
+	return s.resolve(ctx, address.Path)
+}
+
+// isOnGateway reports whether the domain in a path is one of the cluster's gateways, or a subdomain that it serves.
+func (s *Service) isOnGateway(site api.Path) bool {
+	domain, _, _ := strings.Cut(strings.TrimPrefix(string(site), "/ipns/"), "/")
+	return slices.ContainsFunc(s.deps.Gateways(), func(host string) bool {
+		host = strings.ToLower(host)
+		return domain == host || strings.HasSuffix(domain, ".ipfs."+host) || strings.HasSuffix(domain, ".ipns."+host)
+	})
 }
 
 func (s *Service) linkTarget(ctx context.Context, secret string) (api.DenyTarget, error) {

@@ -2,6 +2,7 @@ package reported
 
 import (
 	"errors"
+	"fmt"
 	"net/url"
 	"regexp"
 	"slices"
@@ -23,12 +24,15 @@ type Address struct {
 	Path api.Path
 	// Literal, if set, is meant instead of Path if it exists. Outside a URL, %, ? and # may be part of a file's name.
 	Literal api.Path
+	// Site, if set, is meant instead of Path if the URL's host is a site and not a gateway. A site can have a
+	// directory named ipfs.
+	Site    api.Path
 	LinkKey string // the secret of a download link
 }
 
 // Cid returns the CID if the address names one with no path below it, and otherwise an undefined one.
 func (a Address) Cid() api.Cid {
-	if id, err := api.ParseCid(string(a.Path)); err == nil && a.Literal == "" {
+	if id, err := api.ParseCid(string(a.Path)); err == nil && a.Literal == "" && a.Site == "" {
 		return id
 	}
 	return api.Cid{}
@@ -81,13 +85,13 @@ func parse(typed string) (address Address, err error) {
 		err = errors.New("it names no content")
 	case scheme == "http" || scheme == "https":
 		host, rest, _ := strings.Cut(strings.ReplaceAll(text, `\`, "/"), "/") // as browsers do
-		address.Path, err = onHost(unescape(host[strings.LastIndex(host, "@")+1:]), split(unescape(rest)))
+		address, err = onHost(unescape(host[strings.LastIndex(host, "@")+1:]), split(unescape(rest)))
 	case isSpace(scheme) && !isSpace(segments[0]):
 		address.Path, err = join(scheme, segments)
 	case scheme != "" && scheme != "dweb" && !isSpace(scheme):
 		err = errors.New("its scheme is not http, https, ipfs or ipns")
 	case !strings.HasPrefix(text, "/") && (strings.ContainsAny(segments[0], ".:") || segments[0] == "localhost"):
-		address.Path, err = onHost(segments[0], segments[1:])
+		address, err = onHost(segments[0], segments[1:])
 	default:
 		address.Path, err = withoutHost(segments)
 		if literal, _ := withoutHost(split(typed)); scheme == "" && literal != address.Path {
@@ -127,11 +131,30 @@ func withoutHost(segments []string) (api.Path, error) {
 	return path, err
 }
 
-// onHost reads the path of a subdomain gateway, a path gateway or a site.
-func onHost(host string, segments []string) (api.Path, error) {
+// onHost reads a URL of a gateway or a site.
+func onHost(host string, segments []string) (Address, error) {
 	if name, port, found := strings.Cut(host, ":"); found && strings.Trim(port, "0123456789") == "" {
 		host = name
 	}
+	site, notSite := onSite(host, segments)
+	switch path, err := onGateway(host, segments); {
+	case err != nil && site != "":
+		return Address{}, fmt.Errorf("%w (if its host is a site, use %.200q)", err, site)
+	case err != nil || path != "":
+		return Address{Path: path, Site: site}, err
+	}
+	return Address{Path: site}, notSite
+}
+
+func onSite(host string, segments []string) (api.Path, error) {
+	if _, err := rootOf("ipns", host); err != nil || !strings.Contains(host, ".") {
+		return "", errors.New("its host is not a domain, and its path has no CID or IPNS name")
+	}
+	return join("ipns", append([]string{host}, segments...))
+}
+
+// onGateway reads a URL of a subdomain gateway or a path gateway. For any other it returns "".
+func onGateway(host string, segments []string) (api.Path, error) {
 	labels := strings.Split(host, ".")
 	for i := 1; i < len(labels)-1; i++ {
 		if space, root := strings.ToLower(labels[i]), strings.Join(labels[:i], "."); isSpace(space) {
@@ -145,10 +168,7 @@ func onHost(host string, segments []string) (api.Path, error) {
 	if at := gatewayPath(segments); at >= 0 {
 		return join(segments[at], segments[at+1:])
 	}
-	if _, err := rootOf("ipns", host); err != nil || len(labels) < 2 {
-		return "", errors.New("its host is not a domain, and its path has no CID or IPNS name")
-	}
-	return join("ipns", append([]string{host}, segments...))
+	return "", nil
 }
 
 // gatewayPath returns the index of the segment ipfs or ipns with which a content path begins, or -1. After an

@@ -35,7 +35,7 @@ var spellings = map[string][]string{
 func TestParse(t *testing.T) {
 	for want, texts := range spellings {
 		for _, text := range texts {
-			if got, err := Parse(expand(text)); got != (Address{Path: api.Path(expand(want))}) || (api.CodeOf(err) == api.CodeInvalid) != (want == "") {
+			if got, err := Parse(expand(text)); got != (Address{Path: api.Path(expand(want)), Site: got.Site}) || (api.CodeOf(err) == api.CodeInvalid) != (want == "") {
 				t.Errorf("%.100q: %+v, %v; want %s", text, got, err, want)
 			}
 		}
@@ -47,6 +47,25 @@ func TestFileNameIsNotTakenForAFragment(t *testing.T) {
 		if got, _ := Parse(text); string(got.Literal) != text || got.Cid().Defined() || got.Name() != "" {
 			t.Errorf("%s: %+v", text, got)
 		}
+	}
+}
+
+func TestGatewayURLMayBeAPageOfASite(t *testing.T) {
+	for text, want := range map[string]string{
+		"https://a.example/ipfs/CID/":    "/ipns/a.example/ipfs/CID",
+		"a.example:81/b/ipns/KEY":        "/ipns/a.example/b/ipns/KEY",
+		"https://CID.ipfs.a.example/b":   "/ipns/CID.ipfs.a.example/b",
+		"https://a.example/b":            "",
+		"http://10.0.0.1/ipfs/CID":       "",
+		"http://localhost:8080/ipfs/CID": "",
+		"ipfs://CID":                     "",
+	} {
+		if got, err := Parse(expand(text)); err != nil || string(got.Site) != expand(want) || want != "" && got.Cid().Defined() {
+			t.Errorf("%s: %+v, %v", text, got, err)
+		}
+	}
+	if _, err := Parse("https://a.example/ipfs/intro.html"); err == nil || !strings.Contains(err.Error(), `"/ipns/a.example/ipfs/intro.html"`) {
+		t.Errorf("the error does not say how to name the page: %v", err)
 	}
 }
 
