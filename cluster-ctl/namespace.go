@@ -159,8 +159,12 @@ func namespaceRmCommand(p *program) *cli.Command {
 					return err
 				}
 			}
+			before, _ := p.cluster.Namespace(c.Context, name) // the removal reports any error
 			if err := p.cluster.RemoveNamespace(c.Context, name, c.Bool("force")); err != nil {
 				return err
+			}
+			if before.Suspension.SitesOffline {
+				p.warn("its sites were offline, and are served again until their content is deleted; run 'cluster-ctl ipfs gc' now")
 			}
 			return show.One(&p.Screen, map[string]string{"removed": name}, func(w io.Writer, _ map[string]string) {
 				fmt.Fprintf(w, "removed namespace %s\n", name)

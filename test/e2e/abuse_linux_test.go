@@ -27,8 +27,9 @@ const abuseShell = `
 func TestAbuseReport(t *testing.T) {
 	t.Parallel()
 	s := startSiteTest(t)
-	alice := s.Alice.Shell(`mkdir -p www/a; echo alice >www/index.html; echo phishing >'www/a/log in'; cluster-ctl add -r -Q www`)
 	bob := s.Bob.Shell(`mkdir -p www/blog; echo bob >www/index.html; echo blog >www/blog/index.html; cluster-ctl add -r -Q www`)
+	alice := s.Alice.Shell(`mkdir -p www/a www/ipfs; echo alice >www/index.html; echo phishing >'www/a/log in'
+		echo disguised >www/ipfs/` + bob + `; cluster-ctl add -r -Q www`)
 	blog := s.Admin.Shell(`cluster-ctl deny add --dry-run ` + bob + `/blog 2>/dev/null | sed -n 's/^would deny //p'`)
 	const empty = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"
 	for domain, root := range map[string]string{"alice.test": alice, "bob.test": bob, "dweb.test": bob, "blog.test": blog, "empty.test": empty} {
@@ -53,7 +54,9 @@ func TestAbuseReport(t *testing.T) {
 	s.Admin.Shell(prelude + `cluster-ctl namespace resume alice; serves 200 $owned alice.test/
 		says 'unpaid$' cluster-ctl namespace suspend alice --reason unpaid; cluster-ctl namespace resume alice`)
 	s.Peers[0].Shell(`cluster-service state import --revert settings pins.json`)
-	s.Admin.Shell(prelude + `serves 410 $owned alice.test/`)
+	s.Admin.Shell(prelude + `serves 410 $owned alice.test/
+		cluster-ctl namespace create carol; cluster-ctl namespace suspend carol --reason phishing --sites-offline
+		says 'ipfs gc' cluster-ctl namespace rm carol`)
 
 	s.Peers[1].Kill()
 	s.Admin.Shell(prelude + `fails 'incomplete.*unreadable: 1 ' cluster-ctl deny claims --strict "$alice/a/log in"; grep 'coded.*contains' out`)
@@ -82,6 +85,10 @@ const denyReported = `deny='cluster-ctl deny add --reason complaint'
 	done
 	says 'claims removed: 0' cluster-ctl deny unpin owned.test/a/log%20in
 	cluster-ctl deny rm ipns://owned.test/a/log%20in; serves 200 alice.test/a/log%20in
+
+	says '^customers: alice$' $deny https://alice.test/ipfs/$bob; serves 410 alice.test/ipfs/$bob; serves 200 bob.test/
+	cluster-ctl deny rm https://alice.test/ipfs/$bob
+	fails 'no file' $deny https://bob.test/ipfs/$alice
 
 	says 'only the name' $deny empty.test; cluster-ctl deny rm empty.test
 	says '^/ipns/alice.test . denied' $deny alice.test

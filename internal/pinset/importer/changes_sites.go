@@ -1,6 +1,8 @@
 package importer
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
@@ -36,4 +38,19 @@ func (i *Importer) chooseOfflineSites(saved []backup.Namespace) {
 		}
 		return !applies[key.Namespace]
 	})
+}
+
+// spareOffline returns the namespaces whose pins --replace leaves, because their sites are offline. Only a pin ties
+// a domain that points to a CID to its namespace. Without it, gateways would serve the site until GC.
+func (i *Importer) spareOffline() map[string]bool {
+	offline := map[string]bool{}
+	for key := range i.present.values {
+		if _, covered := i.scope.sourceOf(key.Namespace); i.Replace && covered && key.Kind == offlineKind && i.present.namespaces[key.Namespace].Suspended() {
+			offline[key.Namespace] = true
+		}
+	}
+	if len(offline) > 0 {
+		fmt.Fprintf(i.Log, "--replace removes no pins from namespaces whose sites are offline: %s\n", listNames(slices.Sorted(maps.Keys(offline))))
+	}
+	return offline
 }

@@ -38,6 +38,24 @@ func TestReplaceEndsNoTakedown(t *testing.T) {
 	}
 }
 
+func TestReplaceLeavesThePinsOfOfflineSites(t *testing.T) {
+	type all = []backup.Record
+	for want, has := range map[string]all{"pin": {suspendedAcme(0, 0), offlineMark()}, "pin remove pin": {suspendedAcme(0, 0)}} {
+		cluster := liveCluster{history: History{Complete: true}, has: append(has, claimIn("later", nil))}
+		if got := cluster.outcomeOf(t, all{acme(0), claimIn("saved", nil)}, Options{Replace: true}); got != want {
+			t.Errorf("the cluster is sent %q, want %q", got, want)
+		}
+	}
+}
+
+func TestRestoreTakesSitesOfflineBeforeItStoresThem(t *testing.T) {
+	cluster := liveCluster{history: History{Complete: true}}
+	got := cluster.outcomeOf(t, []backup.Record{suspendedAcme(0, 0), offlineMark(), claimIn("", nil)}, Options{Snapshot: true, DenyFirst: true})
+	if want := "namespace sites_offline pin"; !strings.HasPrefix(got, want) {
+		t.Errorf("the cluster is sent %q, want %q first", got, want)
+	}
+}
+
 // INV-RESTORE
 func TestSitesGoOfflineOnlyWithTheSavedSuspension(t *testing.T) {
 	type all = []backup.Record

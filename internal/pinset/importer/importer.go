@@ -56,7 +56,7 @@ type Options struct {
 	Drill bool
 	// ImportPresent, if not nil, replaces Pinset.Import for claims that the input does not have.
 	ImportPresent func(context.Context, *Lines) (ImportResult, error)
-	// DenyFirst stores the deny rules before the pins, whose content would otherwise be served meanwhile.
+	// DenyFirst stores the deny rules and offline sites before the pins, whose content would otherwise be served meanwhile.
 	DenyFirst bool
 	// AfterPins, if not nil, runs before the records are stored.
 	AfterPins func(context.Context) error
@@ -138,7 +138,7 @@ func (i *Importer) Apply(ctx context.Context) error {
 	if err := i.storeTenants(ctx); err != nil {
 		return err
 	}
-	if err := i.storeDenyRules(ctx); err != nil {
+	if err := i.storeTakedowns(ctx); err != nil {
 		return err
 	}
 	if err := i.preserveVersions(ctx); err != nil {

@@ -86,13 +86,13 @@ func (i *Importer) recordsToSend() []backup.Record {
 	})
 }
 
-// storeDenyRules stores the deny rules if they come first. storeRecords then finds them present.
-func (i *Importer) storeDenyRules(ctx context.Context) error {
+// storeTakedowns stores the deny rules and offline sites if they come first. storeRecords then finds them present.
+func (i *Importer) storeTakedowns(ctx context.Context) error {
 	if !i.DenyFirst {
 		return nil
 	}
-	rules := slices.DeleteFunc(i.recordsToSend(), func(r backup.Record) bool { return r.Stored.Kind != denyKind })
-	if _, err := sendInOrder(ctx, i.pinset.Import, rules); err != nil {
+	first := slices.DeleteFunc(i.recordsToSend(), func(r backup.Record) bool { return r.Stored.Kind != denyKind && r.Stored.Kind != offlineKind })
+	if _, err := sendInOrder(ctx, i.pinset.Import, first); err != nil {
 		return i.errIncomplete(err)
 	}
 	return nil

@@ -21,6 +21,7 @@ func (i *Importer) compare(ctx context.Context) error {
 	} else if slices.Contains(i.created, only) {
 		return nil
 	}
+	offline := i.spareOffline()
 	_, err := i.pinset.Dump(ctx, only, func(uint64) error { return nil }, func(record backup.Record) error {
 		if record.Pin.IsShard() { // the leader removes it after its pin
 			return nil
@@ -43,7 +44,7 @@ func (i *Importer) compare(ctx context.Context) error {
 				continue
 			}
 			i.notePresent(claim)
-			if i.compareClaim(claim.Namespace, claim.ID) && !claim.ID.IsName() { // names stay, and release their own pins
+			if i.compareClaim(claim.Namespace, claim.ID) && !offline[claim.Namespace] && !claim.ID.IsName() { // names stay, and release their own pins
 				bare := api.Claim{Namespace: claim.Namespace, ID: claim.ID, Created: claim.Created}
 				i.remove(backup.Record{Pin: pin, Claims: []api.Claim{bare}}, claim.Options.Protect)
 			}
