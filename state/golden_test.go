@@ -37,7 +37,8 @@ func goldenCommands(t testing.TB) map[string][]goldenCommand {
 		"v8": goldenCommands8(), "v9": goldenCommands9(), "v10": goldenCommands10(), "v11-records": goldenRecordCommands(),
 		"v11-replace": goldenReplaceCommands(), "v12-customers": goldenCustomerCommands(), "v13-names": goldenNameChargeCommands(),
 		"v14-trash": goldenTrashCommands(), "v15-trash": goldenPendingTrashCommands(), "v16-shards": goldenShardCommands(),
-		"v17-stripes": goldenStripeCommands(), "v18-namespaces": goldenTrashChargeCommands(), "v18-forms": goldenFormCommands()}
+		"v17-stripes": goldenStripeCommands(), "v18-namespaces": goldenTrashChargeCommands(), "v18-forms": goldenFormCommands(),
+		"v18-sites": goldenSiteCommands()}
 }
 
 func goldenCommands2(t testing.TB) []goldenCommand {

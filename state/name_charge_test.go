@@ -76,6 +76,33 @@ func goldenTrashChargeCommands() []goldenCommand {
 	}
 }
 
+// goldenSiteCommands covers the charge for follows, and the records that are removed with their namespace.
+func goldenSiteCommands() []goldenCommand {
+	founder := testMember(1)
+	founder.CommandVersion = 18
+	record := func(namespace, kind string) command {
+		return putRecord(namespace, "one", 0, func(c *state.RecordCommand) { c.Key.Kind = kind })
+	}
+	return []goldenCommand{
+		{"init-cluster", state.InitClusterCommand{ClusterID: "a cluster", Member: founder}},
+		{"raise-to-17", state.RaiseVersionCommand{Version: 17}},
+		{"create-namespace", createNamespace("a")},
+		{"upload", putClaim(sizedClaim("a", 1, "", 600), 0)},
+		{"follow", putClaim(sizedClaim("a", 1, followKey, 600), 4)},
+		{"create-empty-namespace", createNamespace("b")},
+		{"origins", record("b", "settings")},
+		{"offline", record("b", "sites_offline")},
+		{"traffic", record("b", "traffic")},
+		{"remove-at-17", state.RemoveNamespaceCommand{Name: "b", At: epoch}},
+		{"raise-to-18", state.RaiseVersionCommand{Version: 18}},
+		{"follow-again", putClaim(sizedClaim("a", 1, otherFollowKey, 600), 5)},
+		{"remove-at-18", state.RemoveNamespaceCommand{Name: "b", At: epoch}},
+		{"create-other-namespace", createNamespace("c")},
+		{"other-record", record("c", "follow")},
+		{"remove-with-other-record", state.RemoveNamespaceCommand{Name: "c", At: epoch}},
+	}
+}
+
 func wantCharge(t *testing.T, p *state.Pinset, namespace string, want uint64) {
 	t.Helper()
 	if n, _ := p.Namespace(namespace); n.Usage.Bytes != want {
