@@ -22,7 +22,8 @@ import (
 func (d *Daemon) settingsStore() settings.Store { return settings.NewStore(d.records(), d.state) }
 
 func (d *Daemon) settingsOperations() []operation.Binding {
-	return settings.Service{Store: d.settingsStore(), Cluster: d.cluster, Members: d.namedMembers, Reports: d.monitor.EachSettings}.Bindings()
+	return settings.Service{Store: d.settingsStore(), Cluster: d.cluster, Members: d.namedMembers, Reports: d.monitor.EachSettings,
+		Preview: d.settings.Preview}.Bindings()
 }
 
 // loadSettings applies the cluster-wide settings in this peer's pinset.

@@ -25,6 +25,13 @@ func (s *Settings) SetUsersMarker(marker UsersMarker) {
 // Combined returns the settings in use, including the cluster-wide ones. It takes no lock.
 func (s *Settings) Combined() *settings.Combined { return s.combined.Load() }
 
+// Preview returns the settings that the peer would use with other cluster-wide ones.
+func (s *Settings) Preview(cluster settings.Stored) *settings.Combined {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return settings.Combine(s.current, s.sources, cluster)
+}
+
 // LoadCluster applies the cluster-wide settings. Calls take turns, so that older values never replace newer ones.
 func (s *Settings) LoadCluster(ctx context.Context, from settings.Store) error {
 	s.loading <- struct{}{}

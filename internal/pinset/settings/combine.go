@@ -22,12 +22,13 @@ type Combined struct {
 	stored    Stored
 	lines     map[string]config.Line
 	overrides map[string]drift.Override
+	conflicts map[string]error // why a value of the cluster is left out
 }
 
 // Combine adds the cluster's values to a peer's valid settings. sources says where those came from, and may be
 // nil. A value that would make the result invalid is left out.
 func Combine(own config.Config, sources map[string]string, stored Stored) *Combined {
-	c := &Combined{Config: own, stored: stored, lines: linesOf(own), overrides: map[string]drift.Override{}}
+	c := &Combined{Config: own, stored: stored, lines: linesOf(own), overrides: map[string]drift.Override{}, conflicts: map[string]error{}}
 	reasons := ownKeys(own, sources)
 	wanted := slices.DeleteFunc(slices.Clone(table), func(r row) bool { return stored.values[r.key] == "" || reasons[r.key] != "" })
 	for _, r := range wanted {
@@ -38,7 +39,11 @@ func Combine(own config.Config, sources map[string]string, stored Stored) *Combi
 			}
 		}
 		if err := errors.Join(next.Validate()...); err != nil {
-			reasons[r.key] = fmt.Sprintf("the cluster's value conflicts with the peer's settings: %.300s", err)
+			reasons[r.key], c.conflicts[r.key] = fmt.Sprintf("the cluster's value conflicts with the peer's settings: %.300s", err), err
+			if r.approach != nil {
+				r.approach(&c.Config)
+				c.lines[r.key] = linesOf(c.Config)[r.key]
+			}
 			continue
 		}
 		line := stored.parsed.lines[r.key]

@@ -38,6 +38,8 @@ type Service struct {
 	Cluster Cluster
 	Members func() map[peer.ID]string // their names
 	Reports drift.Source
+	// Preview returns what this peer would use if the cluster had other values.
+	Preview func(Stored) *Combined
 }
 
 // Bindings returns the operations.
@@ -102,12 +104,33 @@ func (s Service) attempt(ctx context.Context, namespace string, change api.Setti
 	if entry.Value, err = old.changed(entry.Namespace, change); err != nil || maps.Equal(old, entry.Value) {
 		return entry, err
 	}
+	if err := s.checkUsable(entry.Value, change); err != nil {
+		return entry, err
+	}
 	if old[UsersKey] != "" && entry.Value[UsersKey] == "" {
 		if err := s.checkUsersUnused(); err != nil {
 			return entry, err
 		}
 	}
 	return entry, s.Store.write(ctx, entry)
+}
+
+// checkUsable refuses values that are valid alone, but would break what works in this cluster.
+func (s Service) checkUsable(values Values, change api.SettingsChange) error {
+	parsed, err := parseValues(values)
+	if err != nil {
+		return err
+	}
+	if least, peers := parsed.config.ReplicationMin, len(s.Members()); change.Set["replication.min"] != "" && least > peers {
+		return invalid("replication.min: new pins would fail, because %d copies need more peers than the cluster's %d; add peers first", least, peers)
+	}
+	// Peers usually share the settings that this one conflicts with, and would all drop the entire list.
+	if change.Set[gatewayURLsKey] != "" {
+		if err := s.Preview(Stored{values: values, parsed: parsed}).conflicts[gatewayURLsKey]; err != nil {
+			return invalid("%w", err)
+		}
+	}
+	return nil
 }
 
 // checkMayChangeUsers refuses a token that expires, because a password does not.

@@ -39,6 +39,7 @@ func newWorld(t *testing.T, peers ...string) *world {
 		members[peer.ID(fmt.Sprint(i))] = fmt.Sprint("p", i)
 	}
 	w.service = Service{Store: NewStore(w.Table(), w.Pinset), Cluster: w, Members: func() map[peer.ID]string { return members },
+		Preview: func(stored Stored) *Combined { return combineWith(w.peers[0], stored) },
 		Reports: func(visit func(string, bool, map[string]string)) {
 			for i, own := range w.peers {
 				if id := peer.ID(fmt.Sprint(i)); own != "down" {
@@ -62,12 +63,16 @@ func (w *world) RecordAudit(_ context.Context, action, detail string) error {
 }
 
 func (w *world) combined(own string) *Combined {
+	return combineWith(own, must(w.service.Store.Load(w.t.Context())))
+}
+
+func combineWith(own string, stored Stored) *Combined {
 	loaded := must(config.Load("", func(string) (string, bool) { return "", false }, must(config.ParseAssignments(strings.Fields(own)))))
 	sources := map[string]string{}
 	for _, line := range loaded.Lines() {
 		sources[line.Key] = line.Source
 	}
-	return Combine(loaded.Config, sources, must(w.service.Store.Load(w.t.Context())))
+	return Combine(loaded.Config, sources, stored)
 }
 
 func (w *world) change(namespace, body string) (api.Settings, error) {
@@ -89,7 +94,7 @@ func same[T any](t *testing.T, what string, got T, want string) {
 }
 
 func TestInvalidChangeChangesNothing(t *testing.T) {
-	w := newWorld(t, "")
+	w := newWorld(t, "ipfs.gateway_domains=dweb.example", "", "")
 	must(w.change("", `{"set":{"http.users.ann":"first","replication.min":"3","replication.max":"3"}}`))
 	for _, c := range []struct{ namespace, body, want string }{
 		{"", `{"set":{"replication.max":"2","restapi.origins":"https://a.example"}}`, "min at most max"},
@@ -107,6 +112,8 @@ func TestInvalidChangeChangesNothing(t *testing.T) {
 		{"", `{"set":{"restapi.origins":"https://ann:hunter2@a.example"}}`, "no user"},
 		{"", `{"set":{"ipfsproxy.origins":"*"}}`, "wildcards"},
 		{"", `{"set":{"ipfs.gateway_urls":"http://a.example"}}`, "use https"},
+		{"", `{"set":{"ipfs.gateway_urls":"https://a.example,https://dweb.example"}}`, "redirects to subdomains"},
+		{"", `{"set":{"replication.min":"4","replication.max":"4"}}`, "add peers first"},
 		{"", `{"set":{"http.users":""}}`, "no users"},
 		{"", `{"set":{"http.users":"{}"}}`, "no user would be left"},
 		{"", `{"set":{"http.users":"hunter2"}}`, "colon"},
@@ -146,14 +153,14 @@ func TestPasswordsAreHashedAndHidden(t *testing.T) {
 }
 
 func TestOwnSettingWins(t *testing.T) {
-	w := newWorld(t, "")
+	w := newWorld(t, "", "", "")
 	must(w.change("", `{"set":{"replication.min":"3","replication.max":"4","http.users.ann":"x"}}`))
 	const certificates = "http.tls_cert=a http.tls_key=b http.client_ca=c"
 	for own, want := range map[string]string{
 		"":                  "3 4 ann []",
 		"replication.max=4": "3 4 ann []",
 		"replication.min=1": "1 4 ann [settings_differ:replication.min]",
-		"replication.max=2": "1 2 ann [settings_differ:replication.max settings_differ:replication.min]",
+		"replication.max=2": "2 2 ann [settings_differ:replication.max settings_differ:replication.min]",
 		"http.users=ann:y":  "3 4 ann [settings_differ:http.users passwords_differ:]",
 		"http.users=":       "3 4 ann []",
 		"http.users={}":     "3 4 ann []",
@@ -165,10 +172,17 @@ func TestOwnSettingWins(t *testing.T) {
 		"http.users= http.cluster_users=true":            "3 4 ann []",
 		certificates + " http.cluster_users=true":        "3 4 ann []",
 	} {
-		w.peers[0] = own
+		w.peers = []string{own, own, own}
 		c := w.combined(own).Config
 		same(t, own, fmt.Sprintf("%d %d %s %v", c.ReplicationMin, c.ReplicationMax, shown(linesOf(c)[UsersKey]), w.alerts()), want)
 	}
+}
+
+func TestGatewayURLsKeepTheirOrder(t *testing.T) {
+	const urls = "https://www.example,https://a.example"
+	w := newWorld(t, "")
+	all := must(w.change("", `{"set":{"ipfs.gateway_urls":"`+urls+`"}}`)).Settings
+	same(t, "shown", all[slices.IndexFunc(all, func(s api.Setting) bool { return s.Key == gatewayURLsKey })].Value, urls)
 }
 
 func TestOwnPasswordsAreCompared(t *testing.T) {
@@ -199,7 +213,7 @@ func TestPeerThatIsDown(t *testing.T) {
 }
 
 func TestConcurrentChangesAreValidatedTogether(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, "", "")
 	w.Before = func() error {
 		w.Before = nil
 		_, err := w.change("", `{"set":{"replication.max":"1"}}`)

@@ -13,6 +13,9 @@ import (
 // UsersKey is the setting with the passwords.
 const UsersKey = "http.users"
 
+// gatewayURLsKey is the one list whose order matters: the dashboard links to the first URL.
+const gatewayURLsKey = "ipfs.gateway_urls"
+
 // row makes a setting of package config cluster-wide. That package parses and validates its values.
 type row struct {
 	key string
@@ -20,16 +23,19 @@ type row struct {
 	assign func(to, from *config.Config)
 	// needs names a setting that a peer takes from the cluster only together with this one.
 	needs string
+	// approach, if not nil, comes as close to a value as the peer's own settings allow, if these conflict with it.
+	approach func(to *config.Config)
 }
 
 var table = []row{
-	{key: "replication.min", needs: "replication.max", assign: func(to, from *config.Config) { to.ReplicationMin = from.ReplicationMin }},
+	{key: "replication.min", needs: "replication.max", assign: func(to, from *config.Config) { to.ReplicationMin = from.ReplicationMin },
+		approach: func(to *config.Config) { to.ReplicationMin = to.ReplicationMax }},
 	{key: "replication.max", needs: "replication.min", assign: func(to, from *config.Config) { to.ReplicationMax = from.ReplicationMax }},
 	{key: UsersKey, assign: func(to, from *config.Config) { to.Users = from.Users }},
 	{key: "restapi.origins", assign: func(to, from *config.Config) { to.RESTOrigins = from.RESTOrigins }},
 	{key: "pinsvc.origins", assign: func(to, from *config.Config) { to.PinsvcOrigins = from.PinsvcOrigins }},
 	{key: "ipfsproxy.origins", assign: func(to, from *config.Config) { to.ProxyOrigins = from.ProxyOrigins }},
-	{key: "ipfs.gateway_urls", assign: func(to, from *config.Config) { to.GatewayURLs = from.GatewayURLs }},
+	{key: gatewayURLsKey, assign: func(to, from *config.Config) { to.GatewayURLs = from.GatewayURLs }},
 }
 
 func isOrigins(key string) bool { return strings.HasSuffix(key, ".origins") }
@@ -80,7 +86,9 @@ func shown(line config.Line) string {
 	default:
 		return fmt.Sprint(value)
 	}
-	slices.Sort(items)
+	if line.Key != gatewayURLsKey {
+		slices.Sort(items)
+	}
 	return strings.Join(slices.Compact(items), ",")
 }
 
