@@ -119,6 +119,28 @@ func TestRotateDeploymentSecret(t *testing.T) {
 	c.noPanic()
 }
 
+// The only peer that is left has missed a rotation, and the deployment no longer has the first secret.
+func TestRecoveredPeerMissedARotation(t *testing.T) {
+	t.Parallel()
+	c := newStatefulSet(t, 3, newKubernetes(t, 3))
+	survivor, latest := c.peers[2], strings.Repeat("c3", 32)
+	rotate := []string{"secret", "rotate", "--file", writeKeyFile(t, filepath.Join(c.base, "new-secret"), latest)}
+	survivor.kill()
+	c.peers[0].mustCtl(startTime, rotate...)
+	c.peers[0].kill()
+	c.peers[1].kill()
+
+	survivor.env["CLUSTER_SECRET"] = latest
+	survivor.mustService("recover", "--force-new-cluster", "--yes")
+	survivor.mustRefuse("CLUSTER_INIT=false", "daemon")
+	survivor.env["CLUSTER_INIT"] = "false"
+	survivor.startReady()
+	survivor.mustCtl(startTime, rotate...)
+	survivor.kill()
+	survivor.env["CLUSTER_INIT"] = "true"
+	survivor.startReady()
+}
+
 // Peers take a new swarm.key one at a time. The cluster secret is replaced too, and outlasts an import and a recovery.
 func TestRotateSwarmKey(t *testing.T) {
 	t.Parallel()

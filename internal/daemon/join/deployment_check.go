@@ -24,7 +24,8 @@ func (e candidate) checkSecret(ctx context.Context, info datadir.ClusterInfo) er
 	}
 	return api.Errorf(api.CodeForbidden, "the deployment secret does not match the cluster of the peer in %s; "+
 		"use the secret of its first start. A new secret works after 'cluster-ctl secret rotate --file', "+
-		"once a peer that has received it is running", e.dir)
+		"once a peer that has received it is running. If all of those are lost, start this peer with CLUSTER_INIT=false "+
+		"and repeat that command", e.dir)
 }
 
 // missedRotation reports whether another peer has both this peer's secret and the deployment's. That needs
