@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
@@ -40,22 +42,30 @@ func secretCommand(p program) *cli.Command {
 				return p.createSecrets(c.String("secrets"))
 			},
 		}, {
-			Name:        "set",
-			Usage:       "Replace " + secretFile + " with the value on standard input",
-			Description: "Run it after 'cluster-ctl secret rotate --file', so that new peers join with the new secret.",
-			Flags:       []cli.Flag{dir},
-			Action:      func(c *cli.Context) error { return setSecret(c.String("secrets"), p.in) },
+			Name:      "set",
+			Usage:     "Replace one secret with the value on standard input",
+			ArgsUsage: secretFile + "|" + usersFile,
+			Description: "Replace " + secretFile + " after 'cluster-ctl secret rotate --file', so that new peers join with the new secret. " +
+				"Replace " + usersFile + " after a password has changed; cluster-ctl in the containers logs in as its first user.",
+			Flags: []cli.Flag{dir},
+			Action: func(c *cli.Context) error {
+				path, err := secretPath(c)
+				if err != nil {
+					return err
+				}
+				return setSecret(path, p.in)
+			},
 		}, {
 			Name:      "show",
 			Usage:     "Print one secret",
 			ArgsUsage: secretFile + "|" + usersFile,
 			Flags:     []cli.Flag{dir},
 			Action: func(c *cli.Context) error {
-				name := c.Args().First()
-				if c.NArg() != 1 || name != secretFile && name != usersFile {
-					return fmt.Errorf("expected the name of one secret: %s or %s", secretFile, usersFile)
+				path, err := secretPath(c)
+				if err != nil {
+					return err
 				}
-				data, err := os.ReadFile(filepath.Join(c.String("secrets"), name))
+				data, err := os.ReadFile(path)
 				if err != nil {
 					return err
 				}
@@ -66,16 +76,44 @@ func secretCommand(p program) *cli.Command {
 	}
 }
 
-func setSecret(dir string, in io.Reader) error {
-	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(in), ops.MaxSecretBytes))
+// secretPath returns the file of the secret that the command's argument names.
+func secretPath(c *cli.Context) (string, error) {
+	name := c.Args().First()
+	if c.NArg() != 1 || name != secretFile && name != usersFile {
+		return "", fmt.Errorf("expected the name of one secret: %s or %s", secretFile, usersFile)
+	}
+	return filepath.Join(c.String("secrets"), name), nil
+}
+
+func setSecret(path string, in io.Reader) error {
+	data, err := io.ReadAll(io.LimitReader(textfile.NewReader(in), ops.MaxSettingsBytes+1))
 	if err != nil {
 		return fmt.Errorf("read the secret from standard input: %w", err)
 	}
-	secret, err := join.ParseSecret(string(text))
-	if err != nil {
+	if len(data) > ops.MaxSettingsBytes {
+		return fmt.Errorf("standard input has more than %d bytes; check that it is the right file", ops.MaxSettingsBytes)
+	}
+	text := strings.TrimSpace(string(data))
+	if filepath.Base(path) == secretFile {
+		secret, err := join.ParseSecret(text)
+		if err != nil {
+			return err
+		}
+		text = secret.String()
+	} else if err := checkUsers(text); err != nil {
 		return err
 	}
-	return atomicfile.ReplacePrivate(filepath.Join(dir, secretFile), []byte(secret.String()+"\n"))
+	return atomicfile.ReplacePrivate(path, []byte(text+"\n"))
+}
+
+// checkUsers returns an error unless a peer can start with a text as its file of users.
+func checkUsers(text string) error {
+	asFile := text + "\n#" // in a single line, commas would separate users
+	loaded, err := config.Load("", func(string) (string, bool) { return "", false }, map[string]string{"peername": "any", "http.users": asFile})
+	if err == nil && len(loaded.Config.Users) == 0 {
+		return errors.New("standard input has no users; write one user:password per line")
+	}
+	return err
 }
 
 func (p program) createSecrets(dir string) error {

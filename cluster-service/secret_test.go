@@ -65,11 +65,13 @@ func TestInitNeedsASecret(t *testing.T) {
 }
 
 func TestSetSecret(t *testing.T) {
-	dir, secret := t.TempDir(), join.NewSecret().String()
-	for i, text := range []string{"\ufeff" + secret + "\r\n", "", "hello"} {
-		err := setSecret(dir, strings.NewReader(text))
-		if stored, _ := os.ReadFile(filepath.Join(dir, secretFile)); (err == nil) != (i == 0) || string(stored) != secret+"\n" {
-			t.Errorf("%q: %v, and the file has %q", text, err, stored)
+	for name, value := range map[string]string{secretFile: join.NewSecret().String(), usersFile: "admin:pass word"} {
+		path := filepath.Join(t.TempDir(), name)
+		for i, text := range []string{"\ufeff" + value + "\r\n", "", "hello", value + strings.Repeat(" ", 1<<20)} {
+			err := setSecret(path, strings.NewReader(text))
+			if stored, _ := os.ReadFile(path); (err == nil) != (i == 0) || string(stored) != value+"\n" {
+				t.Errorf("%.80q: %v, and the file has %q", text, err, stored)
+			}
 		}
 	}
 }
