@@ -129,6 +129,9 @@ func (r *importRun) fromURL(c *cli.Context) (err error) {
 // fromNode uses the contacted peer's IPFS node as the source and, by default, allocates the pins to that
 // peer.
 func (r *importRun) fromNode(c *cli.Context) error {
+	if err := r.needChosenPeer(); err != nil {
+		return err
+	}
 	id, err := r.cluster.ID(c.Context)
 	if err != nil {
 		return err

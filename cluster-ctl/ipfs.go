@@ -54,6 +54,9 @@ func ipfsPinsCommand(p *program) *cli.Command {
 		Usage:       "List the pins of the peer's IPFS node that the cluster does not manage",
 		Description: "An adopted Kubo repository has such pins, for example. Use 'cluster-ctl import-pins --from-node' to import them.",
 		Action: func(c *cli.Context) error {
+			if err := p.needChosenPeer(); err != nil {
+				return err
+			}
 			return show.List(&p.Screen, p.cluster.NodePins(c.Context), show.NodePinListing())
 		},
 	})
@@ -68,6 +71,9 @@ func ipfsUnpinCommand(p *program) *cli.Command {
 		Flags: []cli.Flag{&cli.StringFlag{Name: "name", Aliases: []string{"n"},
 			Usage: "remove the node's pin named `NAME` instead of a CID; fails if several pins have that name"}},
 		Action: func(c *cli.Context) error {
+			if err := p.needChosenPeer(); err != nil {
+				return err
+			}
 			id, err := p.nodePinArg(c)
 			if err != nil {
 				return err

@@ -35,6 +35,9 @@ func (p *program) applyLogin(c *cli.Context) error {
 	if variable := otherCredentials(login); variable != "" && !named {
 		return usagef("%s may belong to another cluster than the current login, %s; unset it, or choose a cluster with '--cluster %[2]s' or --host", variable, name)
 	}
+	if !named {
+		p.currentLogin = name
+	}
 	saved := splitHosts(login.Host)
 	if c.IsSet("host") && slices.ContainsFunc(splitHosts(c.String("host")), func(host string) bool { return !slices.Contains(saved, host) }) {
 		if p.onCommandLine("host", "l") && !p.onCommandLine("cluster") {
@@ -108,4 +111,14 @@ func findLogin(file logins.File, name string) (logins.Login, error) {
 		return login, usagef("no cluster is saved as %q; 'cluster-ctl login' lists the saved ones, and 'cluster-ctl login NAME --host ADDRESS' adds one", name)
 	}
 	return login, nil
+}
+
+// needChosenPeer refuses a command for one peer's IPFS node if the current login chose the address. That is often
+// a load balancer, and another peer would report that there is nothing to save.
+func (p *program) needChosenPeer() error {
+	if p.currentLogin == "" {
+		return nil
+	}
+	return usagef("this acts on one peer's IPFS node, and the current login may lead to another peer; "+
+		"give that peer's address with --host, or add '--cluster %s' if that is its address", p.currentLogin)
 }

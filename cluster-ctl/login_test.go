@@ -97,6 +97,20 @@ func TestLoginSwitchAndLogout(t *testing.T) {
 	}
 }
 
+func TestCurrentLoginChoosesNoNode(t *testing.T) {
+	l := newLoginTest(t)
+	a := l.server("a", (*httptest.Server).Start).URL
+	l.run("login a --host "+a, "s3cr3t", 0, "a/s3cr3t")
+	unpin := "ipfs unpin " + sumOf(nil).String()
+	for _, line := range []string{"ipfs pins", unpin, "import-pins --from-node"} {
+		if out := l.run(line, "", 1, ""); !strings.Contains(out, "--host") {
+			t.Errorf("%s: %s", line, out)
+		}
+	}
+	l.run("--cluster a "+unpin, "", 0, "a/s3cr3t")
+	l.run("--host "+a+" "+unpin, "", 0, "a/")
+}
+
 func TestLoginPrecedence(t *testing.T) {
 	l := newLoginTest(t)
 	a, b := l.server("a", (*httptest.Server).Start).URL, l.server("b", (*httptest.Server).Start).URL

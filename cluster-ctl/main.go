@@ -46,19 +46,20 @@ func terminalLines() int {
 // program is the state of one invocation: its streams and global flags.
 type program struct {
 	show.Screen
-	args        []string // the command line
-	in          io.Reader
-	interactive bool           // in is a terminal, so prompts are possible
-	outTerminal bool           // stdout is a terminal, also one that reports no size
-	compat      bool           // print output as ipfs-cluster-ctl does
-	hasAPIToken bool           // the credential is an API token
-	apiTokenID  string         // its ID
-	loginsPath  string         // the file of saved logins; empty for none
-	advice      loginAdvice    // for a connection or credentials that are refused
-	cluster     *client.Client // set before a command runs
-	resumeKey   *string        // replaces the command's --key if that was the key of --cert
-	members     []api.ID       // the peers, once listMembers has fetched them
-	listings    []*cli.Command // the commands that accept --enc csv
+	args         []string // the command line
+	in           io.Reader
+	interactive  bool           // in is a terminal, so prompts are possible
+	outTerminal  bool           // stdout is a terminal, also one that reports no size
+	compat       bool           // print output as ipfs-cluster-ctl does
+	hasAPIToken  bool           // the credential is an API token
+	apiTokenID   string         // its ID
+	loginsPath   string         // the file of saved logins; empty for none
+	currentLogin string         // the login in use, if no flag or variable named it
+	advice       loginAdvice    // for a connection or credentials that are refused
+	cluster      *client.Client // set before a command runs
+	resumeKey    *string        // replaces the command's --key if that was the key of --cert
+	members      []api.ID       // the peers, once listMembers has fetched them
+	listings     []*cli.Command // the commands that accept --enc csv
 }
 
 // run executes a command line and returns the exit code.
