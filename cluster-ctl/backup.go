@@ -48,7 +48,8 @@ func targetFlags() []cli.Flag {
 func targetConfig(c *cli.Context) (config target.Config, err error) {
 	secret := func(name string) string { return strings.TrimSpace(os.Getenv(name)) }
 	if config.Location = strings.TrimSpace(c.String("target")); config.Location == "" {
-		return config, usagef("--target is required: a directory, or s3:https://HOST/BUCKET")
+		return config, usagef("--target or CLUSTER_CTL_BACKUP_TARGET is required: a directory, or s3:https://HOST/BUCKET; " +
+			"'cluster-ctl backup status' shows the target of the schedule")
 	}
 	if text := c.String("limit-rate"); text != "" {
 		if config.BytesPerSecond, err = syntax.Size(strings.TrimSuffix(text, "/s")); err != nil {

@@ -42,6 +42,9 @@ func (p *program) parseFilter(c *cli.Context) (api.PinFilter, error) {
 	if len(pairs) < len(c.StringSlice("meta")) {
 		return f, usagef("--meta is set twice for the same key; a key has only one value")
 	}
+	if c.Bool("all-namespaces") && (f.Name != "" || f.NamePrefix != "" || len(f.Meta) > 0) {
+		p.Notef("note: with --all-namespaces, names and metadata match only in the default namespace; search a customer's pins with --namespace NAME")
+	}
 	if f.Peer, err = p.peerFlag(c); err != nil {
 		return f, err
 	}

@@ -44,10 +44,14 @@ func TestSuggestionsRunNothing(t *testing.T) {
 		"aws s3 rm --recursive s3://b/k": "pin rm CID", "restic -r repo snapshots": "backup ls", "ipfs add -r x": "add", "ipfs pin ls": "pin ls",
 		"ipfs repo gc": "ipfs gc", "pin list": "pin ls", "token delete x": "token revoke", "backup schedule remove": "backup schedule rm",
 		"staus": "status", "peer list": "peers ls", "PIN LS": "pin ls", "drain": "peers drain", "health alert": "health alerts",
-		"upload report.pdf": "add PATH",
+		"upload report.pdf": "add PATH", "pni ls": "pin ls",
 	} {
 		check(line, exitUnknownCommand, "'cluster-ctl "+want+"'")
 	}
+	for _, a := range flagAdvice {
+		check(a.Command+" --"+a.Flag, exitLocalError, a.Advice)
+	}
+	check("backup ls --json", exitLocalError, "--enc json")
 	check("xyzzy", exitUnknownCommand, `"xyzzy"; 'cluster-ctl --help' lists the commands`)
 	check("help rm", exitLocalError, "'cluster-ctl pin rm CID'")
 	check("pin list --help", exitLocalError, "'cluster-ctl pin ls'")

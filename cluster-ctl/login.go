@@ -76,7 +76,11 @@ func (p *program) login(c *cli.Context) error {
 	}
 	p.warnOfOverrides()
 	return show.One(&p.Screen, savedCluster{name, login.Host, true}, func(w io.Writer, s savedCluster) {
-		fmt.Fprintf(w, "the current cluster is %s (%s)\n", s.Name, show.Name(s.Host))
+		action := "switched to the saved login"
+		if isNew {
+			action = "saved the login"
+		}
+		fmt.Fprintf(w, "%s; the current cluster is %s (%s)\n", action, s.Name, show.Name(s.Host))
 	})
 }
 

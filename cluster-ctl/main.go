@@ -107,7 +107,7 @@ func (p *program) app() *cli.App {
 	cliutil.GroupHelp(app, commandGroups)
 	cliutil.ExtendDurations(app)
 	cliutil.ShortenUsageErrors(app, usagef)
-	cliutil.AdviseOnFlag(app, "pin ls", "type", pinTypeAdvice)
+	cliutil.AdviseOnFlags(app, flagAdvice)
 	return app
 }
 

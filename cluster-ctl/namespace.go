@@ -38,7 +38,8 @@ func namespaceOnCommandLine(c *cli.Context) bool {
 }
 
 const allNamespacesHelp = "With --all-namespaces, a CID that several namespaces have pinned appears once, with options that satisfy " +
-	"all of them. It is shown under the default namespace if that has it, and otherwise under the one that pinned it first."
+	"all of them. It is shown under the default namespace if that has it, and otherwise under the one that pinned it first. " +
+	"Only pins of the default namespace have their names and metadata there."
 
 func allNamespacesFlag(usage string) cli.Flag {
 	return &cli.BoolFlag{Name: "all-namespaces", Aliases: []string{"A"}, Usage: usage}

@@ -2,8 +2,14 @@ package main
 
 import "github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 
-// pinTypeAdvice answers the flag of 'ipfs pin ls --type'.
-const pinTypeAdvice = "'cluster-ctl pin ls' lists recursive and direct pins together, and --enc csv shows the mode of each"
+// flagAdvice covers the common flags of ipfs, aws and restic.
+var flagAdvice = []cliutil.FlagAdvice{
+	{Flag: "json", Advice: "use --enc json"},
+	{Flag: "output", Advice: "choose a format with --enc, or redirect the output to a file"},
+	{Command: "pin ls", Flag: "type", Advice: "'cluster-ctl pin ls' lists recursive and direct pins together, and --enc csv shows the mode of each"},
+	{Command: "add", Flag: "only-hash", Advice: "'ipfs add --only-hash' computes the same CID without a cluster"},
+	{Command: "sync", Flag: "delete", Advice: "omit it, because each version has only the files that the directory has now"},
+}
 
 // suggestions covers what users of ipfs, aws and restic type. Typos, synonyms such as "list" for "ls",
 // and subcommands without their group need no entry.

@@ -140,7 +140,11 @@ func similar(commands []*cli.Command, word string) (name string) {
 	}
 	best := minSimilarity
 	for _, c := range commands {
-		if score := smetrics.JaroWinkler(word, c.Name, 0.7, 4); score > best && !c.Hidden {
+		score := smetrics.JaroWinkler(word, c.Name, 0.7, 4)
+		if slices.Equal(slices.Sorted(slices.Values([]byte(word))), slices.Sorted(slices.Values([]byte(c.Name)))) {
+			score = 1 // swapped letters give a short word a low score
+		}
+		if score > best && !c.Hidden {
 			name, best = c.Name, score
 		}
 	}

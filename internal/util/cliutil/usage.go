@@ -25,16 +25,30 @@ func ShortenUsageErrors(app *cli.App, usagef UsageErrorf) {
 	Walk(app.Commands, func(c *cli.Command) { c.OnUsageError = explain })
 }
 
-// AdviseOnFlag adds advice to the error for a flag of another tool that the command at path lacks.
-// Call it after ShortenUsageErrors.
-func AdviseOnFlag(app *cli.App, path, flag, advice string) {
-	command, _ := Find(app.Commands, strings.Fields(path))
-	explain := command.OnUsageError
-	command.OnUsageError = func(c *cli.Context, err error, isSubcommand bool) error {
-		if strings.HasSuffix(err.Error(), "not defined: -"+flag) {
-			err = fmt.Errorf("%w; %s", err, advice)
+// FlagAdvice answers a flag of another tool.
+type FlagAdvice struct {
+	Command string // its path, or "" for every command that lacks the flag
+	Flag    string
+	Advice  string
+}
+
+// AdviseOnFlags adds advice to the errors for unknown flags. Call it after ShortenUsageErrors.
+func AdviseOnFlags(app *cli.App, all []FlagAdvice) {
+	for _, a := range all {
+		wrap := func(explain cli.OnUsageErrorFunc) cli.OnUsageErrorFunc {
+			return func(c *cli.Context, err error, isSubcommand bool) error {
+				if strings.HasSuffix(err.Error(), "not defined: -"+a.Flag) {
+					err = fmt.Errorf("%w; %s", err, a.Advice)
+				}
+				return explain(c, err, isSubcommand)
+			}
 		}
-		return explain(c, err, isSubcommand)
+		if command, _ := Find(app.Commands, strings.Fields(a.Command)); command != nil {
+			command.OnUsageError = wrap(command.OnUsageError)
+			continue
+		}
+		app.OnUsageError = wrap(app.OnUsageError)
+		Walk(app.Commands, func(c *cli.Command) { c.OnUsageError = wrap(c.OnUsageError) })
 	}
 }
 
