@@ -108,10 +108,14 @@ func setSecret(path string, in io.Reader) error {
 
 // checkUsers returns an error unless a peer can start with a text as its file of users.
 func checkUsers(text string) error {
+	noUsers := errors.New("standard input has no users; write one user:password per line")
+	if text == "" {
+		return noUsers
+	}
 	asFile := text + "\n#" // in a single line, commas would separate users
 	loaded, err := config.Load("", func(string) (string, bool) { return "", false }, map[string]string{"peername": "any", "http.users": asFile})
 	if err == nil && len(loaded.Config.Users) == 0 {
-		return errors.New("standard input has no users; write one user:password per line")
+		return noUsers
 	}
 	return err
 }
