@@ -122,8 +122,6 @@ func (r *gatewayRig) RoundTrip(q *http.Request) (*http.Response, error) {
 	return a, nil
 }
 
-func noUpcoming() []cid.Cid { return nil }
-
 // readAll requires the entire tree.
 func (r *gatewayRig) readAll() {
 	reader := r.NewReader("", true)
