@@ -31,10 +31,13 @@ func TestNothingAliasesBuffers(t *testing.T) {
 				}
 				p = open(t, fs, "pinset")
 				stored := readStored(t, p)
-				before := must(p.InvertBuffers())
+				var before int
+				if !raced { // with the race detector, Pebble gives some iterators copies, and overwrites those itself
+					before = must(p.InvertBuffers())
+				}
 				same(t, "loaded after "+c.name, readCached(p), readCached(reference))
 				same(t, "read after "+c.name, stored, readStored(t, reference))
-				if must(p.InvertBuffers()) == before {
+				if !raced && must(p.InvertBuffers()) == before {
 					t.Fatal("the test has changed copies, not Pebble's buffers")
 				}
 			}
