@@ -58,6 +58,7 @@ func (r *run) billTraffic(s Step) {
 	r.insist(func(ctx context.Context) error {
 		return absent(r.admin("").RemoveNamespace(ctx, billedNamespace, false))
 	})
+	r.result.Reached[stepPrefix+s.Kind]++
 }
 
 func (r *run) checkTraffic(p Peer, least, most uint64) *Failure {
