@@ -194,6 +194,8 @@ func (e candidate) tryAll(ctx context.Context, h host.Host) (datadir.ClusterInfo
 		}
 	}
 	switch {
+	case replied != nil && handshake != nil: // a removed peer still accepts the old secret
+		return datadir.ClusterInfo{}, fmt.Errorf("%w; %v", replied, handshake)
 	case replied != nil:
 		return datadir.ClusterInfo{}, replied
 	case handshake != nil:

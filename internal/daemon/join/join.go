@@ -102,15 +102,20 @@ func requestJoin(ctx context.Context, h host.Host, token Token, request api.Join
 	reply, err := firstReply(ctx, members, dial, func(ctx context.Context, m api.Member) (api.JoinReply, error) {
 		return callMember(ctx, client, m.ID, request)
 	})
-	switch {
-	case err == nil:
-		return reply, nil
-	case api.CodeOf(err) == api.CodeUnavailable:
-		return api.JoinReply{}, fmt.Errorf(
-			"not admitted: no cluster member could be reached; check that they are running, that their cluster.listen "+
-				"address is reachable from this machine, and that the token is from this cluster and newer than its last 'secret rotate': %w", err)
+	if err != nil {
+		return api.JoinReply{}, notAdmitted(err)
 	}
-	return api.JoinReply{}, fmt.Errorf("not admitted: %w", err)
+	return reply, nil
+}
+
+// notAdmitted explains an error of firstReply, which has one cause per member, in the order of their replies.
+// One reply does not prove that the token is current: a removed peer still accepts the old secret.
+func notAdmitted(err error) error {
+	if !errors.Is(err, api.ErrUnavailable) && api.CodeOf(err) != api.CodeUnavailable {
+		return fmt.Errorf("not admitted: %w", err)
+	}
+	return fmt.Errorf("not admitted: cluster members could not be reached; check that they are running, that their cluster.listen "+
+		"address is reachable from this machine, and that the token is from this cluster and newer than its last 'secret rotate': %w", err)
 }
 
 const maxDials = 32

@@ -3,6 +3,7 @@ package join
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,6 +53,26 @@ func TestFirstReply(t *testing.T) {
 					t.Errorf("it took %s", time.Since(started))
 				}
 			})
+		})
+	}
+}
+
+// After a rotation the members drop the connection, and a removed peer answers that it has no leader.
+func TestOldTokenIsExplainedWhoeverRepliesFirst(t *testing.T) {
+	answers := map[string]error{"removed": api.Errorf(api.CodeNoLeader, "none"), "member": api.Errorf(api.CodeUnavailable, "connection failed")}
+	for first := range answers {
+		synctest.Test(t, func(t *testing.T) {
+			dial := func(_ context.Context, m api.Member) error {
+				if m.Name != first {
+					time.Sleep(time.Second)
+				}
+				return nil
+			}
+			_, err := firstReply(t.Context(), []api.Member{{Name: "removed"}, {Name: "member"}}, dial,
+				func(_ context.Context, m api.Member) (api.JoinReply, error) { return api.JoinReply{}, answers[m.Name] })
+			if err = notAdmitted(err); !strings.Contains(err.Error(), "secret rotate") {
+				t.Errorf("%s replies first: %v", first, err)
+			}
 		})
 	}
 }
