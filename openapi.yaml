@@ -12444,6 +12444,9 @@ components:
         path:
           description: the address as an /ipfs or /ipns path
           type: string
+        warning:
+          description: says why the address may mean other content, if it may
+          type: string
       required:
         - path
         - cid

@@ -51,6 +51,8 @@ type DenyTarget struct {
 	Owners []string `json:"owners,omitempty"`
 	// Parents are the recursive claims on the directories of the path.
 	Parents []Claimant `json:"parents,omitempty"`
+	// Warning says why the address may mean other content, if it may.
+	Warning string `json:"warning,omitempty"`
 }
 
 // ClaimSearch is a progress report of the search for the pins that contain a block. The counts are totals.

@@ -49,6 +49,9 @@ func (p *program) denyTarget(c *cli.Context, address reported.Address) (api.Deny
 	if err == nil && !p.JSON {
 		p.Notef("%s is %s", show.Name(string(target.Path)), target.Cid)
 	}
+	if target.Warning != "" {
+		p.Notef("%s", target.Warning)
+	}
 	return target, err
 }
 

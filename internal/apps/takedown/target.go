@@ -3,6 +3,7 @@ package takedown
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -53,14 +54,27 @@ func (s *Service) target(ctx context.Context, text string) (api.DenyTarget, erro
 func (s *Service) siteOrGatewayTarget(ctx context.Context, address reported.Address) (api.DenyTarget, error) {
 	bounded, cancel := context.WithTimeout(ctx, siteTimeout)
 	defer cancel()
-	switch target, err := s.resolve(bounded, address.Site); {
+	site := api.DenyTarget{Path: address.Site, Name: reported.Address{Path: address.Site}.Name()}
+	resolved, lookup := s.resolveNames(bounded, &site)
+	if lookup != nil { // the cluster's gateway cannot serve the host as a site either
+		target, err := s.resolve(ctx, address.Path)
+		if code := api.CodeOf(lookup); code != api.CodeNotFound && code != api.CodeInvalid || bounded.Err() != nil {
+			target.Warning = fmt.Sprintf("the host of this URL is taken to be a gateway, because its DNSLink could not be looked up; "+
+				"if it is a customer's domain, use %.300q when DNS works", address.Site)
+		}
+		return target, err
+	}
+	switch err := s.trace(bounded, &site, resolved); {
 	case err == nil:
-		return target, nil
+		return site, nil
 	case errors.Is(err, content.ErrNoEntry): // _redirects may serve any page there
 		return api.DenyTarget{}, api.Errorf(api.CodeNotFound, "the host of this URL is a site that has no file %.300q; "+
 			"deny the site or one of its files, or if the host is also a gateway, give %.300q", address.Site, address.Path)
+	case api.CodeOf(err) != api.CodeNotFound || bounded.Err() != nil:
+		return api.DenyTarget{}, api.Errorf(api.CodeOf(err), "the host of this URL is a site, and %.300q cannot be read: %w; "+
+			"try again, deny the site, or if the host is also a gateway, give %.300q", address.Site, err, address.Path)
 	}
-	return s.resolve(ctx, address.Path)
+	return s.resolve(ctx, address.Path) // no peer has the site, as with a public gateway's home page
 }
 
 // isOnGateway reports whether the domain in a path is one of the cluster's gateways, or a subdomain that it serves.
@@ -109,17 +123,25 @@ func (s *Service) resolve(ctx context.Context, path api.Path, owners ...string) 
 	if err := s.refuseGateway(target.Name); err != nil {
 		return api.DenyTarget{}, err
 	}
-	var trace []api.Cid
 	resolved, err := s.resolveNames(ctx, &target)
 	if err == nil {
-		trace, err = s.deps.Content.Trace(ctx, resolved)
+		err = s.trace(ctx, &target, resolved)
 	}
 	if err != nil {
 		return api.DenyTarget{}, api.Errorf(api.CodeOf(err), "cannot find the content at %.300q: %w; check the address, or give a CID", path, err)
 	}
+	return target, nil
+}
+
+// trace sets the target's CID and parents from the /ipfs form of its path.
+func (s *Service) trace(ctx context.Context, target *api.DenyTarget, resolved api.Path) error {
+	trace, err := s.deps.Content.Trace(ctx, resolved)
+	if err != nil {
+		return err
+	}
 	target.Cid = trace[len(trace)-1]
 	target.Parents, err = s.recursiveClaims(trace[:len(trace)-1])
-	return target, err
+	return err
 }
 
 // resolveNames returns the /ipfs form of the target's path, and adds the owners of the names on the way.
