@@ -171,8 +171,14 @@ func (s *seconds) Set(text string) error {
 // String implements flag.Value.
 func (s *seconds) String() string { return time.Duration(*s).String() }
 
-func localFlag(usage string) cli.Flag {
-	return &cli.BoolFlag{Name: "local", Usage: usage}
+// localFlag returns the flag that limits a command to the contacted peer.
+func (p *program) localFlag(usage string) cli.Flag {
+	return &cli.BoolFlag{Name: "local", Usage: usage, Action: func(_ *cli.Context, local bool) error {
+		if !local {
+			return nil
+		}
+		return p.needChosenPeer()
+	}}
 }
 
 // pinFlags returns the flags for pin options, except the flag names and aliases listed in taken.

@@ -19,7 +19,7 @@ func ipfsGCCommand(p *program) *cli.Command {
 			"pins. If one is still pending, the peer keeps that content and names the pin, and the exit code is 2. Run the " +
 			"command again when the pin is complete or has failed.",
 		Usage: "Run garbage collection (GC) to delete unpinned blocks on all peers",
-		Flags: []cli.Flag{localFlag("run only on the contacted peer")},
+		Flags: []cli.Flag{p.localFlag("run only on the contacted peer")},
 		Action: func(c *cli.Context) error {
 			steps := p.cluster.FollowRepoGC(c.Context, c.Bool("local"))
 			if !p.compat {

@@ -113,12 +113,12 @@ func findLogin(file logins.File, name string) (logins.Login, error) {
 	return login, nil
 }
 
-// needChosenPeer refuses a command for one peer's IPFS node if the current login chose the address. That is often
+// needChosenPeer refuses a command for one peer if the current login chose the address. That is often
 // a load balancer, and another peer would report that there is nothing to save.
 func (p *program) needChosenPeer() error {
 	if p.currentLogin == "" {
 		return nil
 	}
-	return usagef("this acts on one peer's IPFS node, and the current login may lead to another peer; "+
+	return usagef("this acts on one peer, and the current login may lead to another peer; "+
 		"give that peer's address with --host, or add '--cluster %s' if that is its address", p.currentLogin)
 }

@@ -102,7 +102,8 @@ func TestCurrentLoginChoosesNoNode(t *testing.T) {
 	a := l.server("a", (*httptest.Server).Start).URL
 	l.run("login a --host "+a, "s3cr3t", 0, "a/s3cr3t")
 	unpin := "ipfs unpin " + sumOf(nil).String()
-	for _, line := range []string{"ipfs pins", unpin, "import-pins --from-node"} {
+	for _, line := range []string{"ipfs pins", unpin, "import-pins --from-node",
+		"ipfs gc --local", "status --local", "recover --local", "workers --local"} {
 		if out := l.run(line, "", 1, ""); !strings.Contains(out, "--host") {
 			t.Errorf("%s: %s", line, out)
 		}

@@ -21,7 +21,7 @@ func statusCommand(p *program) *cli.Command {
 			"Examples:\n  cluster-ctl status CID\n  cluster-ctl status --name photos\n  cluster-ctl status --filter error --watch",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "filter", Usage: "only pins with one of these comma-separated `STATUSES`: " + api.StatusNames()},
-			localFlag("show only the status on the contacted peer"),
+			p.localFlag("show only the status on the contacted peer"),
 			&cli.BoolFlag{Name: "omit-remote", Usage: "leave out the peers that do not hold the pin; the default for a list on a terminal"},
 			allNamespacesFlag("show the pins of all namespaces; needs the scope admin"),
 		}, filterFlags(), watchFlags()),
@@ -83,7 +83,7 @@ func recoverCommand(p *program) *cli.Command {
 			"pins.\n\nIf the CID is already pinned, its holders check every block and fetch the missing ones.\n\n" +
 			"Without a CID, it also starts a scrub of all pins in the background. In a namespace other than the default one, or " +
 			"without the scope admin, it only retries the failed pins of that namespace.",
-		Flags: []cli.Flag{localFlag("run only on the contacted peer"), pinNameFlag()},
+		Flags: []cli.Flag{p.localFlag("run only on the contacted peer"), pinNameFlag()},
 		Action: func(c *cli.Context) error {
 			if !namesPin(c) {
 				return show.Statuses(&p.Screen, p.cluster.RecoverAll(c.Context, c.Bool("local")), false, "no failed pins to retry")

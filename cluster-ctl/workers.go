@@ -19,7 +19,7 @@ func workersCommand(p *program) *cli.Command {
 			"The exit code does not depend on the states; use 'cluster-ctl health check' for a verdict.",
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "peer", Usage: "list `PEER` only, given by name or ID (default: all peers)"},
-			&cli.BoolFlag{Name: "local", Usage: "list only the contacted peer"},
+			p.localFlag("list only the contacted peer"),
 			&cli.BoolFlag{Name: "failing", Usage: "list only failing workers, and peers that do not answer"},
 		}, watchFlags()...),
 		Action: p.listWorkers,
