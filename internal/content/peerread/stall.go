@@ -47,7 +47,6 @@ func NewBitswapSession(ctx context.Context, bitswap Bitswap) exchange.Fetcher {
 type resumingSession struct {
 	exchange.Fetcher
 	bitswap  Bitswap
-	used     atomic.Bool
 	received atomic.Uint64 // blocks of all requests
 }
 
@@ -62,7 +61,7 @@ func (s *resumingSession) GetBlocks(ctx context.Context, ids []cid.Cid) (<-chan 
 		return nil, err
 	}
 	var check <-chan time.Time
-	if s.used.Swap(true) { // the first request is always broadcast
+	if s.received.Load() > 0 { // a session that has had no peer broadcasts its wants, and limits their number
 		check = time.After(sendDelay)
 	}
 	go func() {

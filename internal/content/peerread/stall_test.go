@@ -134,3 +134,30 @@ func TestSessionWaitsForBusyProvider(t *testing.T) {
 		time.Sleep(time.Second)
 	})
 }
+
+// Bitswap limits the wants that a session without peers broadcasts. Each one costs a message to every connected node.
+func TestSessionWithoutPeersRepeatsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reader, _ := bitswapPair(t, new(searchCounter), func(cid.Cid) time.Duration { return 0 })
+		ctx, cancel := context.WithCancel(t.Context())
+		exchange := reader.Exchange().(Bitswap)
+		session := NewBitswapSession(ctx, exchange)
+		var wanted [2]int
+		for request := range wanted {
+			var absent []cid.Cid
+			for i := range 200 {
+				absent = append(absent, blocks.NewBlock(fmt.Append(nil, request, i)).Cid())
+			}
+			if _, err := session.GetBlocks(ctx, absent); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(3 * sendDelay)
+			wanted[request] = len(exchange.GetWantlist())
+		}
+		if wanted[0] == 0 || wanted[1] != wanted[0] {
+			t.Errorf("the want list grew from %d to %d blocks", wanted[0], wanted[1])
+		}
+		cancel()
+		time.Sleep(time.Second)
+	})
+}
