@@ -58,3 +58,8 @@ func (d detachableRelay) Block(ctx context.Context, c cid.Cid) (blocks.Block, er
 	}
 	return nil, errClosing
 }
+
+func (d detachableRelay) InStripes(ctx context.Context, wanted []cid.Cid) bool {
+	config := d.target.Load()
+	return config != nil && mayBeInStripes(ctx, config.Relay, wanted)
+}

@@ -15,7 +15,7 @@ import (
 // fetchFromShards fetches content whose blocks are on other members than its holders. It leaves those that it
 // does not find in f.missing.
 func (f *fetch) fetchFromShards(ctx context.Context) error {
-	if !f.sharded && !f.mayLinkToStripes() {
+	if !f.sharded && !f.mayLinkToStripes(ctx) {
 		return nil
 	}
 	return f.memberSession(ctx, searchingFetcher(f.node.config.Elsewhere()), nil)
@@ -23,13 +23,25 @@ func (f *fetch) fetchFromShards(ctx context.Context) error {
 
 // mayLinkToStripes reports whether missing blocks may have to be decoded from the shards of another pin (INV-LINKED).
 // Bitswap gets those from the holders of its root, unless it reaches none of them or this node is the only one.
-func (f *fetch) mayLinkToStripes() bool {
+func (f *fetch) mayLinkToStripes(ctx context.Context) bool {
 	config := &f.node.config
 	isRelayed := func(c cid.Cid) bool {
 		_, found := config.Relay.Size(c)
 		return found
 	}
-	return config.Elsewhere != nil && (f.stalled || config.Relay != nil && slices.ContainsFunc(f.missing, isRelayed))
+	return config.Elsewhere != nil && (config.Relay != nil && slices.ContainsFunc(f.missing, isRelayed) ||
+		f.stalled && mayBeInStripes(ctx, config.Relay, f.missing))
+}
+
+// stripeIndex is a RelaySource that also knows the stripes which other peers have indexed.
+type stripeIndex interface {
+	InStripes(ctx context.Context, wanted []cid.Cid) bool
+}
+
+// mayBeInStripes spares a stalled fetch the read of the members, which unlike memberSearch shares no requests.
+func mayBeInStripes(ctx context.Context, relay RelaySource, wanted []cid.Cid) bool {
+	index, ok := relay.(stripeIndex)
+	return !ok || index.InStripes(ctx, wanted)
 }
 
 // searchingFetcher ends a request at the first block that no member has.

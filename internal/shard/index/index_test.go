@@ -270,6 +270,26 @@ func TestLocateAsksOnlyHoldersOfCodedPins(t *testing.T) {
 	}
 }
 
+func TestInStripesAsksAboutEveryBlock(t *testing.T) {
+	w := newWorld(t)
+	w.pin("coded", api.ShardsStored, "b")
+	w.pins[0].Sharding.Erasure = "2+1"
+	x := w.start()
+	x.deps.CodedOn = func(_ context.Context, _ peer.ID, wanted []api.Cid) ([]api.Cid, error) {
+		if len(wanted) <= maxAsked && slices.Contains(wanted, api.NewCid(id("x"))) {
+			return []api.Cid{api.NewCid(id("shard"))}, nil
+		}
+		return nil, nil
+	}
+	others := slices.Repeat([]cid.Cid{id("y")}, maxAsked)
+	if x.InStripes(t.Context(), others) {
+		t.Error("a block that no peer has indexed is in stripes")
+	}
+	if !x.InStripes(t.Context(), append(others, id("x"))) {
+		t.Error("the block in the second request was not found")
+	}
+}
+
 // Three indexes must add less than a tenth to blocks of 4 KiB.
 func TestSizeOnDisk(t *testing.T) {
 	const shards, each = 12, 1500

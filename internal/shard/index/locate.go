@@ -14,7 +14,9 @@ import (
 
 const (
 	// maxLocated limits the shards in one answer.
-	maxLocated    = 64
+	maxLocated = 64
+	// maxAsked is the number of blocks in one request, well below what a peer accepts.
+	maxAsked      = 512
 	locateTimeout = 5 * time.Second
 )
 
@@ -77,6 +79,16 @@ func (x *Index) Locate(ctx context.Context, cids []cid.Cid, except map[api.Cid]b
 		}
 	}
 	return found
+}
+
+// InStripes reports whether Locate finds any of the blocks. Without coded pins it asks no peer.
+func (x *Index) InStripes(ctx context.Context, cids []cid.Cid) bool {
+	for part := range slices.Chunk(cids, maxAsked) {
+		if len(x.Locate(ctx, part, nil)) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // codedLayouts says which peers may have indexed stripes. It is never modified.
