@@ -38,6 +38,7 @@ func (r *run) audit(collect bool) {
 		r.read(id)
 	}
 	r.await(r.checkNames)
+	r.await(r.checkSettings)
 	r.checkTrees()
 	r.checkDenied()
 	r.probe()

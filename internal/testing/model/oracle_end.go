@@ -27,6 +27,7 @@ func (r *run) finish() {
 		r.setUp()
 		r.allowAll()
 		r.settle()
+		r.await(r.checkSettings)
 		for _, id := range r.ids(isStored) {
 			r.read(id)
 		}

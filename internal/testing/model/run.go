@@ -63,6 +63,7 @@ type run struct {
 	tokens   map[string]map[actor]api.Token
 	offered  map[string]bool    // the items outside the cluster
 	requests map[claimID]string // the requestid of the Pinning Service API
+	shared   map[string]string  // the settings of the cluster, as last acknowledged
 	sites    sites
 	saved    saved
 

@@ -3,7 +3,9 @@ package model
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -15,7 +17,37 @@ func settingKinds() []kind {
 	return []kind{
 		{name: "change origins", feature: tenants, weight: 2, routes: []string{"POST /config"},
 			draw: func(_ generator, s *Step) { s.Item, s.By = "", operator }, perform: (*run).changeOrigins},
+		{name: "change settings", feature: tenants, weight: 2, draw: clusterWide, perform: (*run).changeSettings},
 	}
+}
+
+// changeSettings replaces several of the cluster's settings in one request. The default replication is never
+// below defaultCopies, so the promises hold. The peers have their own users, so the stored ones admit nobody.
+func (r *run) changeSettings(s Step) {
+	user := fmt.Sprint("user", s.Seed%1000)
+	want := map[string]string{"replication.max": fmt.Sprint(defaultCopies + s.Seed%2), "ipfs.gateway_urls": fmt.Sprintf("https://gateway-%d.example", s.Seed)}
+	change := api.SettingsChange{Set: maps.Clone(want)}
+	want["http.users"], change.Set["http.users"] = user, user+":password-of-"+user
+	r.insist(func(ctx context.Context) error { return ignore(r.admin("").ChangeSettings(ctx, change)) })
+	r.shared = want
+	r.result.Reached[stepPrefix+s.Kind]++
+}
+
+// checkSettings requires the last acknowledged settings, confirmed by every live peer. No fault, import or restore changes them.
+func (r *run) checkSettings() *Failure {
+	if r.shared == nil {
+		return nil
+	}
+	got := ask(r, func(ctx context.Context) (api.Settings, error) { return r.admin("").Settings(ctx) })
+	for key, want := range r.shared {
+		if !slices.ContainsFunc(got.Settings, func(s api.Setting) bool { return s.Key == key && s.Set && s.Value == want }) {
+			return r.failure(Surplus, claimID{}, "%s=%s was acknowledged, but the settings are %+v", key, want, got.Settings)
+		}
+	}
+	if len(got.Pending) > len(r.dead) {
+		return r.failure(Surplus, claimID{}, "%d peers are lost, but %v have not confirmed the settings", len(r.dead), got.Pending)
+	}
+	return nil
 }
 
 // changeOrigins replaces or withdraws the origin of a customer, or of the cluster, and checks every peer.
