@@ -115,7 +115,8 @@ func notAdmitted(err error) error {
 		return fmt.Errorf("not admitted: %w", err)
 	}
 	return fmt.Errorf("not admitted: cluster members could not be reached; check that they are running, that their cluster.listen "+
-		"address is reachable from this machine, and that the token is from this cluster and newer than its last 'secret rotate': %w", err)
+		"address is reachable from this machine, and that the token is from this cluster and newer than its last 'secret rotate' "+
+		"('cluster-service token create' makes a new one): %w", err)
 }
 
 const maxDials = 32
