@@ -50,7 +50,7 @@ func (p *program) denyTarget(c *cli.Context, address reported.Address) (api.Deny
 		p.Notef("%s is %s", show.Name(string(target.Path)), target.Cid)
 	}
 	if target.Warning != "" {
-		p.Notef("%s", target.Warning)
+		p.Notef("warning: %s", target.Warning)
 	}
 	return target, err
 }

@@ -32,7 +32,8 @@ func TestAbuseReport(t *testing.T) {
 		echo disguised >www/ipfs/` + bob + `; cluster-ctl add -r -Q www`)
 	blog := s.Admin.Shell(`cluster-ctl deny add --dry-run ` + bob + `/blog 2>/dev/null | sed -n 's/^would deny //p'`)
 	const empty = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"
-	for domain, root := range map[string]string{"alice.test": alice, "bob.test": bob, "dweb.test": bob, "blog.test": blog, "empty.test": empty} {
+	for domain, root := range map[string]string{"alice.test": alice, "bob.test": bob, "dweb.test": bob, "blog.test": blog, "empty.test": empty,
+		"public.test": rawCid(t, 1, 1).String()} {
 		s.dns.Store(domain, "/ipfs/"+root)
 	}
 	prelude := fmt.Sprintf("alice=%s bob=%s owned='%s' peers='%s %s'", alice, bob, strings.Join(s.owned, " "), s.Peers[0].IP, s.Peers[2].IP) + abuseShell
@@ -59,7 +60,8 @@ func TestAbuseReport(t *testing.T) {
 		says 'ipfs gc' cluster-ctl namespace rm carol`)
 
 	s.Peers[1].Kill()
-	s.Admin.Shell(prelude + `fails 'incomplete.*unreadable: 1 ' cluster-ctl deny claims --strict "$alice/a/log in"; grep 'coded.*contains' out`)
+	s.Admin.Shell(prelude + `fails 'incomplete.*unreadable: 1 ' cluster-ctl deny claims --strict "$alice/a/log in"; grep 'coded.*contains' out
+		says 'warning: .* taken to be a gateway' cluster-ctl deny add --dry-run https://public.test/ipfs/$bob; grep "would deny $bob" out`)
 	s.Peers[0].Kill()
 	s.Peers[2].Kill()
 	s.Peers[2].Start()

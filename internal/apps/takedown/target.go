@@ -55,26 +55,43 @@ func (s *Service) siteOrGatewayTarget(ctx context.Context, address reported.Addr
 	bounded, cancel := context.WithTimeout(ctx, siteTimeout)
 	defer cancel()
 	site := api.DenyTarget{Path: address.Site, Name: reported.Address{Path: address.Site}.Name()}
-	resolved, lookup := s.resolveNames(bounded, &site)
-	if lookup != nil { // the cluster's gateway cannot serve the host as a site either
-		target, err := s.resolve(ctx, address.Path)
-		if code := api.CodeOf(lookup); code != api.CodeNotFound && code != api.CodeInvalid || bounded.Err() != nil {
-			target.Warning = fmt.Sprintf("the host of this URL is taken to be a gateway, because its DNSLink could not be looked up; "+
-				"if it is a customer's domain, use %.300q when DNS works", address.Site)
-		}
-		return target, err
+	reached, err := s.resolveNames(bounded, &site)
+	switch {
+	case reached == site.Path && api.CodeOf(err) == api.CodeNotFound && bounded.Err() == nil: // the host has no DNSLink
+		return s.resolve(ctx, address.Path)
+	case err != nil:
+		return s.doubtfulTarget(ctx, address, "its DNSLink could not be resolved")
 	}
-	switch err := s.trace(bounded, &site, resolved); {
+	switch err := s.trace(bounded, &site, reached); {
 	case err == nil:
 		return site, nil
-	case errors.Is(err, content.ErrNoEntry): // _redirects may serve any page there
+	case errors.Is(err, content.ErrNoEntry), api.CodeOf(err) == api.CodeInvalid: // _redirects may serve any page there
 		return api.DenyTarget{}, api.Errorf(api.CodeNotFound, "the host of this URL is a site that has no file %.300q; "+
 			"deny the site or one of its files, or if the host is also a gateway, give %.300q", address.Site, address.Path)
-	case api.CodeOf(err) != api.CodeNotFound || bounded.Err() != nil:
-		return api.DenyTarget{}, api.Errorf(api.CodeOf(err), "the host of this URL is a site, and %.300q cannot be read: %w; "+
-			"try again, deny the site, or if the host is also a gateway, give %.300q", address.Site, err, address.Path)
+	case s.mayBePinned(reached):
+		return api.DenyTarget{}, api.Errorf(api.CodeOf(err), "the host of this URL is a site that the cluster pins, and %.300q cannot be read: %w; "+
+			"try again or deny the site, or if the host is also a gateway, give %.300q", address.Site, err, address.Path)
 	}
-	return s.resolve(ctx, address.Path) // no peer has the site, as with a public gateway's home page
+	return s.doubtfulTarget(ctx, address, "the cluster cannot read the site in its DNSLink") // such as a public gateway's home page
+}
+
+// doubtfulTarget reads a URL as a gateway's, although its host may be a site.
+func (s *Service) doubtfulTarget(ctx context.Context, address reported.Address, because string) (api.DenyTarget, error) {
+	target, err := s.resolve(ctx, address.Path)
+	target.Warning = fmt.Sprintf("the host of this URL is taken to be a gateway, because %s; "+
+		"if it is a customer's domain, the report is about %.300q instead", because, address.Site)
+	return target, err
+}
+
+// mayBePinned reports whether the root of an /ipfs path has a recursive claim, or that cannot be read.
+func (s *Service) mayBePinned(path api.Path) bool {
+	text, _, _ := strings.Cut(strings.TrimPrefix(string(path), "/ipfs/"), "/")
+	root, err := api.DecodeCid(text)
+	if err != nil {
+		return false
+	}
+	claims, err := s.recursiveClaims([]api.Cid{root})
+	return err != nil || len(claims) > 0
 }
 
 // isOnGateway reports whether the domain in a path is one of the cluster's gateways, or a subdomain that it serves.
@@ -145,6 +162,7 @@ func (s *Service) trace(ctx context.Context, target *api.DenyTarget, resolved ap
 }
 
 // resolveNames returns the /ipfs form of the target's path, and adds the owners of the names on the way.
+// If a name does not resolve, it returns the path that begins with that name.
 func (s *Service) resolveNames(ctx context.Context, target *api.DenyTarget) (api.Path, error) {
 	path := target.Path
 	for range maxNames {
@@ -159,7 +177,7 @@ func (s *Service) resolveNames(ctx context.Context, target *api.DenyTarget) (api
 		}
 		next, owner, err := s.deps.Resolve(ctx, name)
 		if err != nil {
-			return "", err
+			return path, err
 		}
 		if owner != "" && !slices.Contains(target.Owners, owner) {
 			target.Owners = append(target.Owners, owner)

@@ -1,66 +1,80 @@
 package takedown
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content"
 )
 
-// siteContent has a file at every path, except below the directory cidOf(2), which is empty, cidOf(4), whose holders
-// are down, and cidOf(5), which no peer has.
+// The roots of sites that siteContent cannot read.
+var emptySite, pinnedSite, unpinnedSite, absentSite, fileSite = cidOf(2), cidOf(4), cidOf(5), cidOf(6), cidOf(7)
+
+// siteContent has a file at every path, except below those roots. Some peers are down.
 type siteContent struct{ Content }
 
 func (siteContent) Trace(_ context.Context, path api.Path) ([]api.Cid, error) {
-	root, below, _ := strings.Cut(strings.TrimPrefix(string(path), "/ipfs/"), "/")
-	switch {
-	case below == "":
-		id, err := api.ParseCid(root)
-		return []api.Cid{id}, err
-	case root == cidOf(2).String():
-		return nil, content.ErrNoEntry
-	case root == cidOf(4).String():
-		return nil, api.ErrUnavailable
-	case root == cidOf(5).String():
-		return nil, api.ErrNotFound
+	text, below, _ := strings.Cut(strings.TrimPrefix(string(path), "/ipfs/"), "/")
+	root, err := api.ParseCid(text)
+	if below == "" {
+		return []api.Cid{root}, err
 	}
-	return []api.Cid{cidOf(3)}, nil
+	return []api.Cid{cidOf(3)}, map[api.Cid]error{emptySite: content.ErrNoEntry, pinnedSite: api.ErrUnavailable,
+		unpinnedSite: api.ErrUnavailable, absentSite: api.ErrNotFound, fileSite: api.ErrInvalid}[root]
+}
+
+// sitePins has only pinnedSite.
+type sitePins struct{ Pinset }
+
+func (sitePins) ClaimsOn(cid.Cid) ([]api.Claim, error) { return nil, nil }
+
+func (sitePins) ClaimsOf(_ string, c cid.Cid) ([]api.Claim, error) {
+	if c != pinnedSite.Cid {
+		return nil, nil
+	}
+	return []api.Claim{{Options: api.PinOptions{Mode: api.ModeRecursive}}}, nil
+}
+
+func resolveSite(ctx context.Context, name string) (api.Path, string, error) {
+	host := strings.TrimSuffix(strings.TrimPrefix(name, "/ipns/"), ".example")
+	switch host {
+	case "gateway":
+		return "", "", api.ErrNotFound
+	case "failing":
+		return "", "", api.ErrUnavailable
+	case "silent":
+		<-ctx.Done()
+		return "", "", ctx.Err()
+	case "dangling":
+		return "/ipns/gateway.example", "", nil
+	}
+	roots := map[string]api.Cid{"redirects": emptySite, "pinned": pinnedSite, "unpinned": unpinnedSite, "absent": absentSite, "file": fileSite}
+	return api.Path("/ipfs/" + cmp.Or(roots[host], cidOf(1)).String()), "", nil
 }
 
 func TestSiteCannotPassOffAPageAsOtherContent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		victim, page := cidOf(0), cidOf(3)
-		s := New(Deps{Content: siteContent{}, Gateways: func() []string { return []string{"Ours.example"} },
-			Resolve: func(ctx context.Context, name string) (api.Path, string, error) {
-				switch strings.TrimPrefix(name, "/ipns/") {
-				case "gateway.example":
-					return "", "", api.ErrNotFound
-				case "silent.example":
-					<-ctx.Done()
-					return "", "", ctx.Err()
-				case "failing.example":
-					return "", "", api.ErrUnavailable
-				case "down.example":
-					return api.Path("/ipfs/" + cidOf(4).String()), "", nil
-				case "elsewhere.example":
-					return api.Path("/ipfs/" + cidOf(5).String()), "", nil
-				case "redirects.example":
-					return api.Path("/ipfs/" + cidOf(2).String()), "", nil
-				}
-				return api.Path("/ipfs/" + cidOf(1).String()), "", nil
-			}})
-		for prefix, want := range map[string]api.Cid{"site.example": page, "site.example/a": page, "redirects.example": {},
-			"down.example": {}, "elsewhere.example": victim, "failing.example": victim,
-			"gateway.example": victim, "silent.example": victim, "ours.example": victim} {
+		s := New(Deps{Pinset: sitePins{}, Content: siteContent{}, Resolve: resolveSite, Gateways: func() []string { return []string{"Ours.example"} }})
+		for prefix, want := range map[string]struct {
+			cid   api.Cid // undefined if the address is refused
+			warns bool
+		}{
+			"site.example": {cid: page}, "site.example/a": {cid: page},
+			"redirects.example": {}, "pinned.example": {}, "file.example": {},
+			"gateway.example": {cid: victim}, "ours.example": {cid: victim},
+			"silent.example": {victim, true}, "failing.example": {victim, true}, "dangling.example": {victim, true},
+			"unpinned.example": {victim, true}, "absent.example": {victim, true},
+		} {
 			got, err := s.target(t.Context(), "https://"+prefix+"/ipfs/"+victim.String())
-			if got.Cid != want || (err == nil) != want.Defined() {
-				t.Errorf("%s: got %s, %v; want %s", prefix, got.Cid, err, want)
-			}
-			if unknown := prefix == "silent.example" || prefix == "failing.example"; (got.Warning != "") != unknown {
-				t.Errorf("%s: the warning is %q", prefix, got.Warning)
+			if got.Cid != want.cid || (err == nil) != want.cid.Defined() || (got.Warning != "") != want.warns {
+				t.Errorf("%s: got %+v, %v; want %+v", prefix, got, err, want)
 			}
 		}
 	})
