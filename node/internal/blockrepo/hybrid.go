@@ -59,6 +59,7 @@ type hybridStore struct {
 	openMu sync.Mutex
 	closed bool
 	packs  atomic.Pointer[pack.Store] // nil until packs exist
+	reads  readGate
 }
 
 // openHybrid opens or creates the database at path, and opens its packs if there are any.
@@ -388,6 +389,7 @@ func (s *hybridStore) Close() error {
 		err = p.Close()
 	}
 	s.disks.Close()
+	s.reads.close()
 	if s.legacy != nil {
 		err = errors.Join(err, s.legacy.Close())
 	}

@@ -63,7 +63,11 @@ func (q *moveQueue) acquire() (release func()) {
 
 // readMovable calls read, which looks in the packs and then in the database. It does so again if the
 // block may have moved in between.
-func readMovable[V any](s *hybridStore, read func() (V, error)) (V, error) {
+func readMovable[V any](s *hybridStore, read func() (V, error)) (none V, _ error) {
+	if !s.reads.enter() {
+		return none, errStoreClosed
+	}
+	defer s.reads.leave()
 	for {
 		before := s.toMove.moves.Load()
 		if value, err := read(); !errors.Is(err, ds.ErrNotFound) || s.toMove.moves.Load() == before {

@@ -117,10 +117,10 @@ func (d *Disks) Searched(state packloss.State) {
 
 // InMissingPack is pack.Store.InMissingPack, but false after an error or if the database has the block. d may be nil.
 func (d *Disks) InMissingPack(block ds.Key) bool {
-	if d == nil || d.store.packs.Load() == nil {
+	if d == nil || d.store.packs.Load() == nil || !d.store.reads.enter() {
 		return false
 	}
-	defer recoverClosed(new(error))
+	defer d.store.reads.leave()
 	if lost, _ := d.store.packs.Load().InMissingPack(block); !lost {
 		return false
 	}

@@ -250,10 +250,24 @@ func (s *pebbleStore) Close() error {
 	for _, it := range left {
 		_ = it.abort(errStoreClosed) // the query's next result reports it
 	}
-	return s.fs.abandonIfFull(func() error {
+	return s.fs.abandonIfFull(func() (err error) {
 		defer s.once.Do(func() { close(s.done) })
+		defer recoverOpenFile(&err)
 		return s.Datastore.Close()
 	})
+}
+
+// recoverOpenFile converts to an error Pebble's panic on closing with an iterator left open, such as by a
+// read of a missing blob file. By then Pebble has closed its log and manifest, and released its lock.
+func recoverOpenFile(err *error) {
+	r := recover()
+	if r == nil {
+		return
+	}
+	if r != "element has outstanding references" {
+		panic(r)
+	}
+	*err = errors.New("close the block database: a read has left one of its files open")
 }
 
 var errStoreClosed = errors.New("the datastore is closed")
