@@ -116,8 +116,8 @@ lint: ## go vet, staticcheck and the project's own rules
 	.ci/lint
 	go test -count 1 ./internal/testing/lint
 
-tags: ## tag the first four releases, unless they are tagged
-	for release in v0.1.0:bd7d4ba v0.2.0:69fcfb8 v0.3.0:143d6d8e v0.4.0:86abade4; do tag=$${release%:*}; \
+tags: ## tag the releases, unless they are tagged
+	for release in v0.1.0:bd7d4ba v0.2.0:69fcfb8 v0.3.0:143d6d8e v0.4.0:86abade4 v0.5.0:31f59c8c; do tag=$${release%:*}; \
 		git show-ref -q --tags $$tag || git tag -a -m "Holdfast $$tag" $$tag $${release#*:} || exit; done
 
 references: ## regenerate the reference pages from the code

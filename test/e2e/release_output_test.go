@@ -74,7 +74,7 @@ func TestReleasePipedOutput(t *testing.T) {
 		}
 	}
 	current, older := pipedOutput(t, peers[""], ctlBin), pipedOutput(t, peers[lastRelease], olderCtl)
-	for _, release := range []string{claimsRelease, shardsRelease} {
+	for _, release := range releasesSince(claimsRelease) {
 		compare(release, pipedOutput(t, peers[release], releaseProgram(t, release, "cluster-ctl")), current, rewordedByPeer)
 	}
 	compare(lastRelease, older, current, slices.Concat(rewordedCommands, rewordedByPeer))

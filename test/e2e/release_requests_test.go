@@ -113,7 +113,7 @@ func mixedScripts() (scripts [][]string) {
 // startReleases returns a peer each of the releases since lastRelease and of this tree, which has the key "".
 func startReleases(t *testing.T) map[string]*testPeer {
 	peers := map[string]*testPeer{}
-	for _, release := range []string{lastRelease, claimsRelease, shardsRelease, ""} {
+	for _, release := range append(releasesSince(lastRelease), "") {
 		peers[release] = newPeerOf(t, release, workDir(t), "peer")
 		peers[release].start()
 	}
@@ -126,19 +126,23 @@ func startReleases(t *testing.T) map[string]*testPeer {
 // A request has the outcome that it had in both releases. Where they differ, it has that of the release
 // with one pin per CID, or it keeps the pin as the later one does, with a warning. It also has the outcome
 // that it had in shardsRelease. The exception is a protected pin, which keeps its copies and says so.
+// The outcome in configRelease holds without that exception.
 func TestReleaseMixedAPIs(t *testing.T) {
 	t.Parallel()
 	peers := startReleases(t)
 	for i, script := range mixedScripts() {
 		content := fmt.Sprint("content ", i)
 		older, newer, current := newOneCID(peers[lastRelease], content), newOneCID(peers[claimsRelease], content), newOneCID(peers[""], content)
-		newest := newOneCID(peers[shardsRelease], content)
+		newest, configured := newOneCID(peers[shardsRelease], content), newOneCID(peers[configRelease], content)
 		replaced := slices.Contains(script, pinsvcReplace) // the leader removes the old request at some time
 		for k, line := range append([]string{"proxy POST /api/v0/block/put FILE"}, script...) {
 			first, _ := older.outcome(line)
 			second, _ := newer.outcome(line)
 			got, warned := current.outcome(line)
 			third, _ := newest.outcome(line)
+			if fourth, _ := configured.outcome(line); got != fourth && !replaced {
+				t.Errorf("%s:\n%s: %s\nnow: %s", strings.Join(script[:k], "; "), configRelease, fourth, got)
+			}
 			if warned && strings.Contains(third, "protect=true") && strings.Replace(third, "replication-max=1", "replication-max=2", 1) == got && got != third {
 				break
 			}

@@ -128,7 +128,7 @@ func BenchmarkCatAgainstRelease(b *testing.B) {
 		}
 		return discardBody(response, len(content))
 	}
-	for _, release := range []string{claimsRelease, shardsRelease} {
+	for _, release := range releasesSince(claimsRelease) {
 		b.Run(release, func(b *testing.B) {
 			for _, work := range []workload{{"clients=1", 1, 60, cat}, {"clients=16", 16, 120, cat}} {
 				b.Run(work.name, func(b *testing.B) {

@@ -27,9 +27,10 @@ type releasedStorage struct {
 
 // The records, shards, stripes, disks and content backups of a release are complete after kill -9, at each
 // step of a rolling upgrade, and after a GC and the loss of a peer. Its backup restores in a new cluster.
-func TestReleaseStorage(t *testing.T) {
-	t.Parallel()
-	s := startReleasedStorage(t)
+func TestReleaseStorage(t *testing.T) { eachReleaseSince(t, shardsRelease, upgradeStorage) }
+
+func upgradeStorage(t *testing.T, release string) {
+	s := startReleasedStorage(t, release)
 	s.fill()
 	before := s.records(s.peers[0])
 	for _, p := range s.upgradeOrder(seeded(t)) {
@@ -74,8 +75,8 @@ func TestReleaseStorage(t *testing.T) {
 }
 
 // startReleasedStorage starts three peers of the release, with two disks each.
-func startReleasedStorage(t *testing.T) *releasedStorage {
-	c := &testCluster{t: t, base: workDir(t), program: releaseProgram(t, shardsRelease, "cluster-service")}
+func startReleasedStorage(t *testing.T, release string) *releasedStorage {
+	c := &testCluster{t: t, base: workDir(t), program: releaseProgram(t, release, "cluster-service")}
 	for k := range 3 {
 		name := fmt.Sprint("peer", k)
 		disks := []string{filepath.Join(c.base, name+"-a"), filepath.Join(c.base, name+"-b")}
@@ -92,7 +93,7 @@ func startReleasedStorage(t *testing.T) *releasedStorage {
 		c.peers = append(c.peers, p)
 	}
 	c.waitHealthy()
-	return &releasedStorage{testCluster: c, ctl: releaseProgram(t, shardsRelease, "cluster-ctl"), files: map[api.Cid]stream{},
+	return &releasedStorage{testCluster: c, ctl: releaseProgram(t, release, "cluster-ctl"), files: map[api.Cid]stream{},
 		backup: filepath.Join(t.TempDir(), "backup")}
 }
 

@@ -25,9 +25,10 @@ const (
 	lastRelease   = "69fcfb8"  // log commands of version 7, blocks in pack files
 	claimsRelease = "143d6d8e" // log commands of version 9, claims and events
 	shardsRelease = "86abade4" // log commands of version 17, records, shards, stripes, disks and content backups
+	configRelease = "31f59c8c" // log commands of version 18, small blocks in packs and cluster-wide settings
 )
 
-var allReleases = []string{firstRelease, lastRelease, claimsRelease, shardsRelease}
+var allReleases = []string{firstRelease, lastRelease, claimsRelease, shardsRelease, configRelease}
 
 // releaseProgram returns the path of cluster-service or cluster-ctl of a release.
 // It skips the test if the releases are not built.
@@ -45,9 +46,14 @@ func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
 	eachReleaseSince(t, firstRelease, test)
 }
 
+// releasesSince returns oldest and the releases after it.
+func releasesSince(oldest string) []string {
+	return slices.Clone(allReleases[slices.Index(allReleases, oldest):])
+}
+
 func eachReleaseSince(t *testing.T, oldest string, test func(t *testing.T, release string)) {
 	t.Parallel()
-	for _, release := range allReleases[slices.Index(allReleases, oldest):] {
+	for _, release := range releasesSince(oldest) {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			test(t, release)

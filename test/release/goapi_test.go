@@ -26,7 +26,7 @@ func releases(t *testing.T) []string {
 	if dir == "" {
 		t.Skip("RELEASES is not set; run 'make release-check'")
 	}
-	return []string{filepath.Join(dir, "69fcfb8"), filepath.Join(dir, "143d6d8e"), filepath.Join(dir, "86abade4")}
+	return []string{filepath.Join(dir, "69fcfb8"), filepath.Join(dir, "143d6d8e"), filepath.Join(dir, "86abade4"), filepath.Join(dir, "31f59c8c")}
 }
 
 // each runs a subtest for each directory of a release.
