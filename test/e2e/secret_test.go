@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-func writeKeyFile(t *testing.T, path, text string) string {
+func writeKeyFile(t testing.TB, path, text string) string {
 	t.Helper()
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
 		t.Fatal(err)
