@@ -13,7 +13,7 @@ RUN --mount=type=cache,target=/go/pkg/mod go mod download
 COPY . .
 ARG COMMIT=unknown
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
-    go build -trimpath -ldflags "-s -w -X github.com/holdfast-ipfs/holdfast/internal/version.stamp=${COMMIT}" -o /out/bin/ ./cluster-service ./cluster-ctl
+    go build -trimpath -gcflags=all=-dwarf=false -ldflags "-s -w -X github.com/holdfast-ipfs/holdfast/internal/version.stamp=${COMMIT}" -o /out/bin/ ./cluster-service ./cluster-ctl
 # A new volume gets the owner and mode of its mount point.
 RUN mkdir -p /out/data /out/secrets && chmod 0700 /out/data /out/secrets
 # 'state import -' and 'dev' write temporary files.

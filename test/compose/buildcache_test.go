@@ -23,7 +23,7 @@ GOGC=400 GOMEMLIMIT=4GiB exec /usr/local/go/bin/go "$@"
 // an entry only if the sources and flags in the image are the same.
 func (a archive) compiledPackages() error {
 	out, err := command(context.Background(), root, []string{"CGO_ENABLED=0"},
-		"go", "list", "-trimpath", "-deps", "-export", "-f", "{{.Export}}", "./cluster-service", "./cluster-ctl")
+		"go", "list", "-trimpath", "-gcflags=all=-dwarf=false", "-deps", "-export", "-f", "{{.Export}}", "./cluster-service", "./cluster-ctl")
 	if err != nil {
 		return fmt.Errorf("%w\n%s", err, out)
 	}

@@ -85,7 +85,7 @@ func buildCompose(binary string) error {
 		{"mod", "init", "composebuild"},
 		{"get", composeModule + "@" + composeVersion},
 		// Without inlining and debug information it compiles a third faster. The standard library is already cached.
-		{"build", "-mod=mod", "-trimpath", "-gcflags=all=-l -dwarf=false", "-gcflags=std=",
+		{"build", "-mod=mod", "-trimpath", "-gcflags=all=-l -dwarf=false", "-gcflags=std=-dwarf=false",
 			"-ldflags", "-s -w -X " + composeModule + "/internal.Version=" + composeVersion, "-o", temp, composeModule + "/cmd"},
 	} {
 		if out, err := command(context.Background(), dir, nil, "go", args...); err != nil {

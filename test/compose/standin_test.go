@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -40,7 +41,7 @@ func standIn() error {
 	if err != nil {
 		return err
 	}
-	image, comment := "golang:"+string(version[1]), fmt.Sprintf("%s, %x", standInComment, sha256.Sum256(append(sums, required...)))
+	image, comment := "golang:"+string(version[1]), fmt.Sprintf("%s, %x", standInComment, sha256.Sum256(slices.Concat(sums, required, dockerfile)))
 	there, err := command(ctx, "", nil, "docker", "image", "inspect", "--format", "{{.Comment}}", image)
 	if there = strings.TrimSpace(there); err == nil && (there == comment || !strings.HasPrefix(there, standInComment)) {
 		fmt.Printf("building from the image %s that is here (%s)\n", image, there)

@@ -32,7 +32,7 @@ func TestDist(t *testing.T) {
 	t.Run("reproducible", func(t *testing.T) {
 		t.Parallel()
 		other := filepath.Join(t.TempDir(), "another path")
-		sh(t, source, `umask 077; git clone -q . "$OTHER"; cd "$OTHER"; `+build, "OTHER="+other, "TZ=Asia/Tokyo", "COLUMNS=40", "GOFLAGS=-trimpath -tags=other")
+		sh(t, source, `umask 077; git clone -q . "$OTHER"; cd "$OTHER"; `+build, "OTHER="+other, "TZ=Asia/Tokyo", "COLUMNS=40", "GOFLAGS="+os.Getenv("GOFLAGS")+" -tags=other")
 		sh(t, source, `diff -r dist "$OTHER/dist"`, "OTHER="+other)
 		sh(t, dist, "sha256sum -c SHA256SUMS && sha512sum -c SHA512SUMS")
 	})

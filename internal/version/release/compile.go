@@ -12,6 +12,10 @@ import (
 
 const module = "github.com/holdfast-ipfs/holdfast"
 
+// goFlags leaves out the debug information that the linker would strip. The Dockerfile and .ci/run compile with
+// the same flags, so that all three share a build cache.
+const goFlags = "GOFLAGS=-trimpath -buildvcs=false -gcflags=all=-dwarf=false"
+
 // run returns the standard output of a command. An error includes its standard error.
 func run(ctx context.Context, dir string, env []string, name string, args ...string) ([]byte, error) {
 	var stderr bytes.Buffer
@@ -31,7 +35,7 @@ func goEnv(p Platform, cgo bool) []string {
 		enabled = "1"
 	}
 	return []string{
-		"GOOS=" + p.OS, "GOARCH=" + p.Arch, "CGO_ENABLED=" + enabled, "GOFLAGS=-trimpath -buildvcs=false", "GOWORK=off",
+		"GOOS=" + p.OS, "GOARCH=" + p.Arch, "CGO_ENABLED=" + enabled, goFlags, "GOWORK=off",
 		"GOAMD64=v1", "GOARM64=v8.0", "GOARM=7", "GO386=sse2", "GOEXPERIMENT=", "GOFIPS140=off",
 	}
 }

@@ -62,7 +62,7 @@ func (b *builder) packDebian(ctx context.Context, p Platform, programs, manuals 
 		return err
 	}
 	// Cgo keeps its default here, so that the tool shares the build cache of other builds.
-	env := []string{"GOOS=" + runtime.GOOS, "GOARCH=" + runtime.GOARCH, "GOFLAGS=-trimpath -buildvcs=false", "GOWORK=off"}
+	env := []string{"GOOS=" + runtime.GOOS, "GOARCH=" + runtime.GOARCH, goFlags, "GOWORK=off"}
 	output := filepath.Join(b.out, fmt.Sprintf("%s_%s_%s.deb", product, values.Version, values.Arch))
 	_, err = run(ctx, filepath.Join(b.Source, "tools/deb"), env, "go", "run", ".", config.Source, output)
 	return err
