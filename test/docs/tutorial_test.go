@@ -17,6 +17,8 @@ import (
 
 	"github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 var codeBlock = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
@@ -31,7 +33,7 @@ func TestTutorial(t *testing.T) {
 	run := func(dir, script, stdin string) {
 		t.Helper()
 		shell := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script)
-		shell.Dir, shell.Stdin = dir, strings.NewReader(stdin)
+		shell.Dir, shell.Stdin, shell.Env = dir, strings.NewReader(stdin), append(os.Environ(), fixture.QuickBuild())
 		if out, err := shell.CombinedOutput(); err != nil {
 			t.Fatalf("%s\n%s\n%v\n%s", script, stdin, err, out)
 		}

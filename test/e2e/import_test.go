@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/internal/version"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 // program is a third-party program, which can import only public packages.
@@ -85,20 +86,11 @@ func TestExternalModule(t *testing.T) {
 		}
 	}
 	run := exec.CommandContext(t.Context(), "go", "run", "-mod=mod", ".", filepath.Join(dir, "peer"))
-	run.Dir, run.Env = dir, append(os.Environ(), "GOFLAGS="+trimpath(), "GOPROXY=off", "GOWORK=off", "GOGC=400")
+	run.Dir, run.Env = dir, append(os.Environ(), fixture.QuickBuild(), "GOPROXY=off", "GOWORK=off", "GOGC=400")
 	var complaints bytes.Buffer
 	run.Stderr = &complaints
 	out, err := run.Output()
 	if err != nil || string(out) != "pinned, and stopped with <nil>\n" {
 		t.Errorf("%v, it prints %q\n%s", err, out, complaints.String())
 	}
-}
-
-// trimpath returns -trimpath if this run uses it. A build with other flags would compile every
-// dependency again.
-func trimpath() string {
-	if strings.Contains(os.Getenv("GOFLAGS"), "-trimpath") {
-		return "-trimpath"
-	}
-	return ""
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/internal/version"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 // TestGoInstall installs a tagged release without a network. Git reads this module from a local
@@ -23,7 +24,7 @@ func TestGoInstall(t *testing.T) {
 		"GOBIN="+bin, "GOMODCACHE="+cache, "GOSUMDB=off", "GONOPROXY="+module,
 		"GOPROXY=file://"+sh(t, root, "go env GOMODCACHE")+"/cache/download",
 		// With -trimpath the dependencies come from the build cache, although their directory is new.
-		"GOFLAGS=-trimpath -modcacherw", "GOGC=400",
+		fixture.QuickBuild()+" -trimpath -modcacherw", "GOGC=400",
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+repository+".insteadOf", "GIT_CONFIG_VALUE_0=https://"+module)
 
 	// A module zip leaves out some files, and the compiler does not notice one missing from an embedded directory.
