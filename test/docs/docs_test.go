@@ -211,9 +211,9 @@ func TestBenchmarksOfPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	small := strings.NewReplacer("-listed 1000000", "-listed 2000", "-pins 10000000", "-pins 20000",
+	small := strings.NewReplacer("-listed 1000000", "-listed 2000", "-pins 10000000", "-pins 20000", "-pins 1000000", "-pins 20000",
 		"-dashboard-pins 1000000", "-dashboard-pins 2000", "-pairs 5", "-pairs 1", "-bulk-pins 100000", "-bulk-pins 2000",
-		"-phase 3s", "-phase 200ms", "-entries 100000", "-entries 1000")
+		"-phase 3s", "-phase 200ms", "-alone 10s", "-alone 400ms", "-entries 100000", "-entries 1000")
 	commands := regexp.MustCompile("`(go test [^`]* -bench [^`]*)`").FindAllStringSubmatch(string(src), -1)
 	if len(commands) < 6 {
 		t.Errorf("the page has %d benchmarks", len(commands))

@@ -28,7 +28,7 @@ func BenchmarkPinDuringRepair(b *testing.B) {
 			waitNone(b, c, api.StatusQuery{Filter: api.StatusQueued | api.StatusPinning})
 			others := startPinLoad(b, c, func(b *testing.B, key uint64) api.Cid { return inlineCid(b, key+uint64(b.N)) })
 			alone := func() float64 {
-				rate, _ := others.during(func() { backoff.Sleep(b.Context(), aloneFor/2) })
+				rate, _ := others.during(func() { backoff.Sleep(b.Context(), *aloneFor/2) })
 				return rate
 			}
 			before := alone()

@@ -2,6 +2,7 @@ package dev
 
 import (
 	"encoding/binary"
+	"flag"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,8 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// aloneFor is the duration of the baseline measurement.
-const aloneFor = 10 * time.Second
+var aloneFor = flag.Duration("alone", 10*time.Second, "length of the baseline measurement of the PinDuring benchmarks")
 
 // inlineCid returns an identity CID, which every peer can pin.
 func inlineCid(b *testing.B, key uint64) api.Cid {
@@ -63,7 +63,7 @@ func BenchmarkPinDuringUnpin(b *testing.B) {
 	waitNone(b, c, api.StatusQuery{Filter: api.StatusQueued | api.StatusPinning, Local: true})
 
 	others := startPinLoad(b, c, missingCid)
-	alone, _ := others.during(func() { backoff.Sleep(b.Context(), aloneFor) })
+	alone, _ := others.during(func() { backoff.Sleep(b.Context(), *aloneFor) })
 	b.ResetTimer()
 	unpin, unpinFor := others.during(func() {
 		bulkOf(b, c, func(key uint64) api.BulkLine { return api.BulkLine{Cid: inlineCid(b, key), Unpin: true} })
