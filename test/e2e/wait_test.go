@@ -14,8 +14,11 @@ import (
 	"time"
 )
 
-// pollInterval is the delay between checks in eventually.
-const pollInterval = 50 * time.Millisecond
+// The shortest and the longest delay between checks in eventually.
+const (
+	pollInterval    = 50 * time.Millisecond
+	maxPollInterval = 300 * time.Millisecond
+)
 
 // eventually calls check until it returns nil. After limit it fails the test with the last error.
 func eventually(t testing.TB, limit time.Duration, what string, check func(ctx context.Context) error) {
@@ -29,10 +32,9 @@ func eventually(t testing.TB, limit time.Duration, what string, check func(ctx c
 func poll(ctx context.Context, limit time.Duration, check func(ctx context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	var last error
 	for {
+		began := time.Now()
 		err := check(ctx)
 		if err == nil {
 			return nil
@@ -40,8 +42,9 @@ func poll(ctx context.Context, limit time.Duration, check func(ctx context.Conte
 		if ctx.Err() == nil || last == nil {
 			last = err // an error caused by the limit is less informative than the previous one
 		}
+		// A costly check, such as one that runs cluster-ctl, must not keep a core busy.
 		select {
-		case <-tick.C:
+		case <-time.After(min(max(pollInterval, 2*time.Since(began)), maxPollInterval)):
 		case <-ctx.Done():
 			return last
 		}
