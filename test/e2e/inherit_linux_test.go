@@ -57,11 +57,12 @@ func TestJoinerInheritsPrivacy(t *testing.T) {
 func TestReleasePrivacyIsInherited(t *testing.T) {
 	t.Parallel()
 	var programs []string
-	for _, release := range allReleases {
+	releases := builtSince(firstRelease)
+	for _, release := range releases {
 		programs = append(programs, releaseProgram(t, release, "cluster-service"))
 	}
 	d := deploy(t)
-	for i, release := range allReleases {
+	for i, release := range releases {
 		for _, public := range []string{"true", "false"} {
 			old, joiner := d.NewPeer(release+"-"+public), d.NewPeer(fmt.Sprint("new", i, "-", public))
 			old.Shell("mkdir bin; ln -s '" + programs[i] + "' bin/cluster-service")

@@ -113,6 +113,21 @@ func (p *testPeer) scrubNow() {
 	})
 }
 
+// migrateBlocks scrubs an upgraded peer once it may write packs, collects garbage and restarts it.
+func (p *testPeer) migrateBlocks() {
+	p.t.Helper()
+	eventually(p.t, startTime, "the version is raised", func(ctx context.Context) error {
+		id, err := p.rest.ID(ctx)
+		if _, held := os.Stat(filepath.Join(p.dir, "ipfs", "holdfast-no-packs")); err == nil && (id.ClusterVersion < api.PromisesSince || held == nil) {
+			return fmt.Errorf("version %d", id.ClusterVersion)
+		}
+		return err
+	})
+	p.scrubNow()
+	p.mustCtl(time.Minute, "ipfs", "gc")
+	p.restartWith("")
+}
+
 // A scrub migrates the blocks of a release. That release can read them while the version is held. Afterwards
 // the small blocks move to packs, which Kubo can import.
 func TestScrubMigratesBlocks(t *testing.T) {
@@ -138,16 +153,7 @@ func TestScrubMigratesBlocks(t *testing.T) {
 		p.hasOnDisk(files)
 
 		p.restartWith("")
-		eventually(t, startTime, "the version is raised", func(ctx context.Context) error {
-			id, err := p.rest.ID(ctx)
-			if _, held := os.Stat(filepath.Join(p.dir, "ipfs", "holdfast-no-packs")); err == nil && (id.ClusterVersion < api.PromisesSince || held == nil) {
-				return fmt.Errorf("version %d", id.ClusterVersion)
-			}
-			return err
-		})
-		p.scrubNow()
-		p.mustCtl(time.Minute, "ipfs", "gc")
-		p.restartWith("")
+		p.migrateBlocks()
 		p.hasOnDisk(files)
 
 		kubo := kuboUser{t, kuboCLI(t), t.TempDir(), ""}

@@ -65,7 +65,7 @@ func pipedOutput(t *testing.T, p *testPeer, ctl string) map[string]string {
 // differently, and its cluster-ctl still prints those words with a peer of this tree.
 func TestReleasePipedOutput(t *testing.T) {
 	t.Parallel()
-	peers, olderCtl := startReleases(t), releaseProgram(t, lastRelease, "cluster-ctl")
+	peers := startReleases(t)
 	compare := func(what string, want, got map[string]string, except []string) {
 		for _, line := range pipedCommands {
 			if got[line] != want[line] && (!slices.Contains(except, line) || got[line][:len("exit 0")] != want[line][:len("exit 0")]) {
@@ -73,19 +73,25 @@ func TestReleasePipedOutput(t *testing.T) {
 			}
 		}
 	}
-	current, older := pipedOutput(t, peers[""], ctlBin), pipedOutput(t, peers[lastRelease], olderCtl)
-	for _, release := range releasesSince(claimsRelease) {
+	current := pipedOutput(t, peers[""], ctlBin)
+	for _, release := range builtSince(claimsRelease) {
 		compare(release, pipedOutput(t, peers[release], releaseProgram(t, release, "cluster-ctl")), current, rewordedByPeer)
 	}
-	compare(lastRelease, older, current, slices.Concat(rewordedCommands, rewordedByPeer))
-	compare("the client of "+lastRelease, older, pipedOutput(t, peers[""], olderCtl), rewordedByPeer)
+	if peers[lastRelease] != nil {
+		olderCtl := releaseProgram(t, lastRelease, "cluster-ctl")
+		older := pipedOutput(t, peers[lastRelease], olderCtl)
+		compare(lastRelease, older, current, slices.Concat(rewordedCommands, rewordedByPeer))
+		compare("the client of "+lastRelease, older, pipedOutput(t, peers[""], olderCtl), rewordedByPeer)
+	}
 
 	// Released clients do not read the field that marks a CAR as incomplete.
 	for release, flag := range map[string]string{lastRelease: "--no-pin", claimsRelease: "-Q"} {
-		out, err := exec.CommandContext(t.Context(), releaseProgram(t, release, "cluster-ctl"), "--host", loopback(peers[""].ports.rest),
-			"add", "--format", "car", flag, "testdata/input/split-1.car").CombinedOutput()
-		if err == nil || !strings.Contains(string(out), "incomplete") {
-			t.Errorf("the client of %s added an incomplete CAR: %v\n%s", release, err, out)
-		}
+		t.Run("incomplete CAR of "+release, func(t *testing.T) {
+			out, err := exec.CommandContext(t.Context(), releaseProgram(t, release, "cluster-ctl"), "--host", loopback(peers[""].ports.rest),
+				"add", "--format", "car", flag, "testdata/input/split-1.car").CombinedOutput()
+			if err == nil || !strings.Contains(string(out), "incomplete") {
+				t.Errorf("the client of %s added an incomplete CAR: %v\n%s", release, err, out)
+			}
+		})
 	}
 }

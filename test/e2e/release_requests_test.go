@@ -110,10 +110,10 @@ func mixedScripts() (scripts [][]string) {
 	return scripts
 }
 
-// startReleases returns a peer each of the releases since lastRelease and of this tree, which has the key "".
+// startReleases returns a peer each of the built releases since lastRelease and of this tree, which has the key "".
 func startReleases(t *testing.T) map[string]*testPeer {
 	peers := map[string]*testPeer{}
-	for _, release := range append(releasesSince(lastRelease), "") {
+	for _, release := range append(builtSince(lastRelease), "") {
 		peers[release] = newPeerOf(t, release, workDir(t), "peer")
 		peers[release].start()
 	}
@@ -132,12 +132,14 @@ func TestReleaseMixedAPIs(t *testing.T) {
 	peers := startReleases(t)
 	for i, script := range mixedScripts() {
 		content := fmt.Sprint("content ", i)
-		older, newer, current := newOneCID(peers[lastRelease], content), newOneCID(peers[claimsRelease], content), newOneCID(peers[""], content)
+		var older, newer *oneCID
+		if peers[lastRelease] != nil && peers[claimsRelease] != nil {
+			older, newer = newOneCID(peers[lastRelease], content), newOneCID(peers[claimsRelease], content)
+		}
+		current := newOneCID(peers[""], content)
 		newest, configured := newOneCID(peers[shardsRelease], content), newOneCID(peers[configRelease], content)
 		replaced := slices.Contains(script, pinsvcReplace) // the leader removes the old request at some time
 		for k, line := range append([]string{"proxy POST /api/v0/block/put FILE"}, script...) {
-			first, _ := older.outcome(line)
-			second, _ := newer.outcome(line)
 			got, warned := current.outcome(line)
 			third, _ := newest.outcome(line)
 			if fourth, _ := configured.outcome(line); got != fourth && !replaced {
@@ -149,6 +151,11 @@ func TestReleaseMixedAPIs(t *testing.T) {
 			if got != third && !replaced {
 				t.Errorf("%s:\n%s: %s\nnow: %s", strings.Join(script[:k], "; "), shardsRelease, third, got)
 			}
+			if older == nil {
+				continue
+			}
+			first, _ := older.outcome(line)
+			second, _ := newer.outcome(line)
 			if got == first {
 				continue
 			}

@@ -5,9 +5,9 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,15 +30,31 @@ const (
 
 var allReleases = []string{firstRelease, lastRelease, claimsRelease, shardsRelease, configRelease}
 
+// olderReleases are built only by 'make release-check'. Other runs test their stored data.
+var olderReleases = allReleases[:len(allReleases)-2]
+
+// notBuilt reports whether release is one of olderReleases and absent from RELEASES.
+func notBuilt(release string) bool {
+	_, err := os.Stat(filepath.Join(os.Getenv("RELEASES"), release))
+	return os.IsNotExist(err) && slices.Contains(olderReleases, release)
+}
+
 // releaseProgram returns the path of cluster-service or cluster-ctl of a release.
-// It skips the test if the releases are not built.
+// It skips the test if RELEASES is not set or lacks an older release, and fails it if one of the last two is missing.
 func releaseProgram(t testing.TB, release, program string) string {
 	t.Helper()
 	releases := os.Getenv("RELEASES")
 	if releases == "" {
 		t.Skip("RELEASES is not set; run 'make release-check'")
 	}
-	return filepath.Join(releases, release, "bin", program)
+	if notBuilt(release) {
+		t.Skipf("release %s is not built; run 'make release-check'", release)
+	}
+	path := filepath.Join(releases, release, "bin", program)
+	if _, err := os.Stat(path); err != nil {
+		t.Fatalf("release %s is required; run .ci/build-releases: %v", release, err)
+	}
+	return path
 }
 
 // eachRelease runs a parallel subtest for every release.
@@ -50,6 +66,9 @@ func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
 func releasesSince(oldest string) []string {
 	return slices.Clone(allReleases[slices.Index(allReleases, oldest):])
 }
+
+// builtSince is releasesSince without the older releases that are not built.
+func builtSince(oldest string) []string { return slices.DeleteFunc(releasesSince(oldest), notBuilt) }
 
 func eachReleaseSince(t *testing.T, oldest string, test func(t *testing.T, release string)) {
 	t.Parallel()
@@ -113,86 +132,130 @@ const releaseSettings = `{
 // also after kill -9, and the settings keep their values.
 func TestReleaseData(t *testing.T) {
 	eachRelease(t, func(t *testing.T, release string) {
-		base := workDir(t)
-		p := newPeerOf(t, release, base, "old")
-		p.startReady()
-		files := addVariedFiles(t, p, seeded(t))
-		pins, err := p.pinset(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		export := filepath.Join(base, "export.ndjson")
-		p.mustService("state", "export", "-f", export)
-		if _, err := p.stop(time.Minute); err != nil {
-			t.Fatal(err)
-		}
-
-		if err := os.WriteFile(filepath.Join(p.dir, "service.json"), []byte(releaseSettings), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		p.startReady()
-		backup := waitForBackup(t, filepath.Join(p.dir, "backups"))
-		settings := p.settingValues()
-		p.kill()
-
-		p.program = ""
-		now := p.settingValues()
-		for key, value := range settings {
-			if now[key] != value {
-				t.Errorf("setting %s was %s and is %s", key, value, now[key])
+		p, random := newPeerOf(t, release, workDir(t), "old"), seeded(t)
+		writeReleaseData(t, p, func(content []byte) {
+			for k := range content {
+				content[k] = byte(random.Uint32())
 			}
-		}
-		p.startReady()
-		upgraded, err := p.pinset(t.Context())
-		if err == nil {
-			err = samePins(pins, upgraded)
-		}
-		if err != nil {
-			t.Errorf("the pinset after the upgrade: %v", err)
-		}
-		p.mustCtl(time.Minute, "ipfs", "gc")
-		for id, want := range files {
-			if got, err := p.cat(t.Context(), id); err != nil || !bytes.Equal(got, want) {
-				t.Errorf("%s: read %d of %d bytes: %v", id, len(got), len(want), err)
-			}
-		}
-		p.checkIntact()
-
-		for i, file := range []string{export, backup} {
-			fresh := newPeerOf(t, "", base, fmt.Sprint("fresh", i))
-			fresh.startReady()
-			fresh.mustService("state", "import", file)
-			again := filepath.Join(base, fmt.Sprint("again", i))
-			fresh.mustService("state", "export", "-f", again)
-			if err := samePins(pinOptionsIn(t, export), pinOptionsIn(t, again)); err != nil {
-				t.Errorf("after the import of %s: %v", file, err)
-			}
-			fresh.kill()
-		}
+		}).check(t, p)
 	})
 }
 
-// addVariedFiles adds files from one byte to several blocks, with pin options, and
-// returns their content by CID.
-func addVariedFiles(t *testing.T, p *testPeer, random *rand.Rand) map[string][]byte {
+// The files that a release leaves beside its data directory.
+const (
+	releaseExport = "export.ndjson"
+	releaseBackup = "backup.ndjson.gz"
+)
+
+// smallBlockBytes is the size of the file that writeReleaseData adds in small blocks.
+const smallBlockBytes = 4 << 20
+
+// releaseData is what a peer of a release had when it was killed.
+type releaseData struct {
+	Pins     map[string]string // JSON by CID
+	Settings map[string]string
+	Files    map[string]string // SHA-256 by CID
+}
+
+// writeReleaseData runs the release of a new peer, adds content from fill and kills the peer.
+func writeReleaseData(t *testing.T, p *testPeer, fill func(content []byte)) releaseData {
+	base := filepath.Dir(p.dir)
+	p.startReady()
+	files := addVariedFiles(t, p, fill)
+	p.mustService("state", "export", "-f", filepath.Join(base, releaseExport))
+	if _, err := p.stop(time.Minute); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := os.WriteFile(filepath.Join(p.dir, "service.json"), []byte(releaseSettings), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p.startReady()
+	// The link outlasts the rotation of backups.
+	if err := os.Link(waitForBackup(t, filepath.Join(p.dir, "backups")), filepath.Join(base, releaseBackup)); err != nil {
+		t.Fatal(err)
+	}
+	content, params := make([]byte, smallBlockBytes), api.NewAddParams()
+	fill(content)
+	params.Chunker = "size-16384"
+	id, err := p.addBytes(t.Context(), content, params)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files[id.String()] = fmt.Sprintf("%x", sha256.Sum256(content))
+	settings := p.settingValues()
+	pins, err := p.pinset(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.kill()
+	return releaseData{Pins: pins, Settings: settings, Files: files}
+}
+
+// check starts this tree on the peer's data directory, and imports the export and the backup into new peers.
+func (d releaseData) check(t *testing.T, p *testPeer) {
+	p.program = ""
+	now := p.settingValues()
+	for key, value := range d.Settings {
+		if now[key] != value {
+			t.Errorf("setting %s was %s and is %s", key, value, now[key])
+		}
+	}
+	p.startReady()
+	upgraded, err := p.pinset(t.Context())
+	if err == nil {
+		err = samePins(d.Pins, upgraded)
+	}
+	if err != nil {
+		t.Errorf("the pinset after the upgrade: %v", err)
+	}
+	p.mustCtl(time.Minute, "ipfs", "gc")
+	d.checkFiles(t, p)
+
+	base := filepath.Dir(p.dir)
+	export := filepath.Join(base, releaseExport)
+	for i, file := range []string{export, filepath.Join(base, releaseBackup)} {
+		fresh := newPeerOf(t, "", base, fmt.Sprint("fresh", i))
+		fresh.startReady()
+		fresh.mustService("state", "import", file)
+		again := filepath.Join(base, fmt.Sprint("again", i))
+		fresh.mustService("state", "export", "-f", again)
+		if err := samePins(pinOptionsIn(t, export), pinOptionsIn(t, again)); err != nil {
+			t.Errorf("after the import of %s: %v", file, err)
+		}
+		fresh.kill()
+	}
+}
+
+func (d releaseData) checkFiles(t *testing.T, p *testPeer) {
 	t.Helper()
-	files := map[string][]byte{}
+	for id, want := range d.Files {
+		if got, err := p.cat(t.Context(), id); err != nil || fmt.Sprintf("%x", sha256.Sum256(got)) != want {
+			t.Fatalf("%s: the %d bytes read are not the file: %v", id, len(got), err)
+		}
+	}
+	p.checkIntact()
+}
+
+// addVariedFiles adds files from one byte to several blocks, with pin options, and
+// returns their SHA-256 by CID.
+func addVariedFiles(t *testing.T, p *testPeer, fill func(content []byte)) map[string]string {
+	t.Helper()
+	files := map[string]string{}
 	for i, size := range []int{1, 4 << 10, 100 << 10, 256 << 10, 3 << 20} {
 		content := make([]byte, size)
-		for k := range content {
-			content[k] = byte(random.Uint32())
-		}
+		fill(content)
 		params := api.NewAddParams()
 		params.Name, params.Metadata = fmt.Sprintf("файл, \"%d\"", i), map[string]string{"size": fmt.Sprint(size)}
 		params.CidVersion, params.RawLeaves = i%2, i%2 == 1
 		if i == 2 {
-			params.ExpireAt = time.Now().Add(24 * time.Hour)
+			params.ExpireAt = time.Now().AddDate(100, 0, 0) // stored pins must not expire
 		}
 		id, err := p.addBytes(t.Context(), content, params)
 		if err != nil {
 			t.Fatal(err)
 		}
-		files[id.String()] = content
+		files[id.String()] = fmt.Sprintf("%x", sha256.Sum256(content))
 	}
 	return files
 }

@@ -3,6 +3,7 @@
 //
 // It compares the Go API, commands, flags, settings, environment variables, routes,
 // JSON fields, metrics and alerts. The tests need the build tag e2e, and RELEASES set to
-// the directory that .ci/build-releases prints. Stored data and mixed versions are
-// tested with real processes in test/e2e.
+// the directory that .ci/build-releases prints. Releases before the last two need not be
+// built: their names are listed in testdata, which UPDATE_RELEASES=1 records again.
+// Stored data and mixed versions are tested with real processes in test/e2e.
 package release

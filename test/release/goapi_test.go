@@ -3,10 +3,17 @@
 package release
 
 import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"go/types"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,7 +26,8 @@ const (
 	module = "github.com/holdfast-ipfs/holdfast"
 )
 
-// releases returns the directory of each release to compare with, the newest last. It contains src and bin.
+// releases returns the directory of each release to compare with, the newest last. It contains src and bin
+// if the release is built.
 func releases(t *testing.T) []string {
 	t.Helper()
 	dir := os.Getenv("RELEASES")
@@ -36,10 +44,18 @@ func each(t *testing.T, dirs []string, test func(t *testing.T, release string)) 
 	}
 }
 
+// loadedTrees holds the result of importable by directory.
+var loadedTrees = map[string]map[string]*types.Package{}
+
 // importable loads the types of the packages that other modules can import.
 func importable(t *testing.T, dir string) map[string]*types.Package {
 	t.Helper()
-	loaded, err := packages.Load(&packages.Config{Context: t.Context(), Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, "./...")
+	if out := loadedTrees[dir]; out != nil {
+		return out
+	}
+	// NeedTypes would compile the packages, or with NeedDeps check the dependencies again for each release.
+	const mode = packages.NeedName | packages.NeedFiles | packages.NeedImports | packages.NeedDeps
+	loaded, err := packages.Load(&packages.Config{Context: t.Context(), Dir: dir, Mode: mode, Env: append(os.Environ(), "CGO_ENABLED=0")}, "./...")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,20 +64,72 @@ func importable(t *testing.T, dir string) map[string]*types.Package {
 		if p.Name == "main" || strings.Contains(p.PkgPath+"/", "/internal/") || strings.HasPrefix(p.PkgPath, module+"/test/") {
 			continue
 		}
-		if len(p.Errors) > 0 {
-			t.Fatalf("%s in %s: %v", p.PkgPath, dir, p.Errors)
-		}
-		out[p.PkgPath] = p.Types
+		out[p.PkgPath] = declarations(t, p)
 	}
 	if out[module+"/client"] == nil {
 		t.Fatalf("no package client among the %d packages of %s", len(out), dir)
 	}
+	loadedTrees[dir] = out
 	return out
+}
+
+// checkedPackages holds the result of declarations by files and imports, so that releases share equal dependencies.
+var checkedPackages = map[string]*types.Package{}
+
+// imported is a types.Importer of packages that are already checked.
+type imported map[string]*types.Package
+
+func (i imported) Import(path string) (*types.Package, error) { return i[path], nil }
+
+// declarations type-checks a package and its imports from source, without function bodies.
+func declarations(t *testing.T, p *packages.Package) *types.Package {
+	switch {
+	case len(p.Errors) > 0:
+		t.Fatalf("%s: %v", p.PkgPath, p.Errors)
+	case p.PkgPath == "unsafe":
+		return types.Unsafe
+	case p.Types != nil:
+		return p.Types
+	}
+	imports, key := imported{}, fmt.Sprint(p.PkgPath, p.GoFiles)
+	for _, path := range slices.Sorted(maps.Keys(p.Imports)) {
+		imports[path] = declarations(t, p.Imports[path])
+		key += fmt.Sprintf(" %p", imports[path])
+	}
+	if p.Types = checkedPackages[key]; p.Types != nil {
+		return p.Types
+	}
+	positions, files := token.NewFileSet(), make([]*ast.File, len(p.GoFiles))
+	var err error
+	for i, name := range p.GoFiles {
+		if files[i], err = parser.ParseFile(positions, name, nil, parser.SkipObjectResolution); err != nil {
+			t.Fatal(err)
+		}
+	}
+	config := types.Config{IgnoreFuncBodies: true, Importer: imports, Sizes: types.SizesFor("gc", runtime.GOARCH)}
+	if p.Types, err = config.Check(p.PkgPath, positions, files, nil); err != nil {
+		t.Fatal(err)
+	}
+	checkedPackages[key] = p.Types
+	return p.Types
 }
 
 func TestGoAPI(t *testing.T) {
 	dirs, now := releases(t), importable(t, root)
-	each(t, dirs, func(t *testing.T, release string) { compareAPI(t, importable(t, release+"/src"), now) })
+	each(t, dirs, func(t *testing.T, release string) {
+		if isRecorded(t, release) {
+			names := namesOf(t, release, "go", func() []string { return typedNames(importable(t, release+"/src")) })
+			requireAll(t, "Go name", followAliases(names, now), typedNames(now))
+			fields := namesOf(t, release, "json", func() []string { return allJSONFields(importable(t, release+"/src")) })
+			requireAll(t, "JSON field", fields, allJSONFields(now))
+		}
+		t.Run("apidiff", func(t *testing.T) {
+			if !isBuilt(t, release) {
+				t.Skip("the release is not built; run 'make release-check'")
+			}
+			compareAPI(t, importable(t, release+"/src"), now)
+		})
+	})
 }
 
 func compareAPI(t *testing.T, before, now map[string]*types.Package) {

@@ -18,8 +18,12 @@ import (
 // requireAll fails for each name of a release that is missing now.
 func requireAll(t *testing.T, what string, before, now []string) {
 	t.Helper()
+	present := map[string]bool{}
+	for _, name := range now {
+		present[strings.TrimSpace(name)] = true
+	}
 	for _, name := range before {
-		if !slices.Contains(now, name) {
+		if !present[strings.TrimSpace(name)] {
 			t.Errorf("%s: %q is gone", what, name)
 		}
 	}
@@ -44,19 +48,19 @@ func matches(t *testing.T, path, pattern string) []string {
 func TestNames(t *testing.T) { each(t, releases(t), comparePages) }
 
 func comparePages(t *testing.T, release string) {
-	for _, page := range []struct{ what, path, pattern string }{
-		{"setting, variable and default", "docs/reference/settings.md", "(?m)^\\| (`[^|]+` \\| `CLUSTER_[^|]+ \\| [^|]+) \\|"},
-		{"metric, type and labels", "docs/reference/metrics.md", "(?m)^\\| (`holdfast_[^|]+ \\| [^|]+ \\| [^|]+) \\|"},
-		{"RPC method", "docs/reference/protocols.md", "(?m)^\\| `([A-Z]\\w+\\.\\w+)` \\|"},
-		{"route of the Pinning Service API", "docs/reference/pinsvc.md", "((?:GET|POST|DELETE) /[\\w/{}]+)"},
-		{"alert", "api/alert.go", `Alert\w+\s+= "(\w+)"`},
-		{"Prometheus alert", "deploy/prometheus/alerts.yml", `- alert: (\w+)`},
+	for _, page := range []struct{ list, what, path, pattern string }{
+		{"settings", "setting, variable and default", "docs/reference/settings.md", "(?m)^\\| (`[^|]+` \\| `CLUSTER_[^|]+ \\| [^|]+) \\|"},
+		{"metrics", "metric, type and labels", "docs/reference/metrics.md", "(?m)^\\| (`holdfast_[^|]+ \\| [^|]+ \\| [^|]+) \\|"},
+		{"rpc", "RPC method", "docs/reference/protocols.md", "(?m)^\\| `([A-Z]\\w+\\.\\w+)` \\|"},
+		{"pinsvc", "route of the Pinning Service API", "docs/reference/pinsvc.md", "((?:GET|POST|DELETE) /[\\w/{}]+)"},
+		{"alerts", "alert", "api/alert.go", `Alert\w+\s+= "(\w+)"`},
+		{"prometheus", "Prometheus alert", "deploy/prometheus/alerts.yml", `- alert: (\w+)`},
 	} {
 		old := page.path
 		if filepath.Base(release) == "69fcfb8" {
 			old = strings.Replace(old, "docs/reference/", "docs/", 1)
 		}
-		before := matches(t, filepath.Join(release, "src", old), page.pattern)
+		before := namesOf(t, release, page.list, func() []string { return matches(t, filepath.Join(release, "src", old), page.pattern) })
 		if len(before) == 0 {
 			t.Errorf("found no %s in %s", page.what, page.path)
 		}
@@ -77,14 +81,18 @@ func TestEnvironmentVariables(t *testing.T) {
 		}
 		return out
 	}
-	each(t, releases(t), func(t *testing.T, release string) {
-		requireAll(t, "environment variable", variables(t, release+"/src"), variables(t, root))
+	dirs, now := releases(t), variables(t, root)
+	each(t, dirs, func(t *testing.T, release string) {
+		before := namesOf(t, release, "environment", func() []string { return variables(t, release+"/src") })
+		requireAll(t, "environment variable", before, now)
 	})
 }
 
 func TestRoutes(t *testing.T) {
-	each(t, releases(t), func(t *testing.T, release string) {
-		requireAll(t, "REST API", restNames(t, release+"/src"), restNames(t, root))
+	dirs, now := releases(t), restNames(t, root)
+	each(t, dirs, func(t *testing.T, release string) {
+		before := namesOf(t, release, "rest", func() []string { return restNames(t, release+"/src") })
+		requireAll(t, "REST API", before, now)
 	})
 }
 
@@ -130,7 +138,7 @@ func TestCommandsAndFlags(t *testing.T) {
 	for _, program := range []string{"cluster-service", "cluster-ctl"} {
 		current := helpNames(t, filepath.Join(now, program), nil)
 		each(t, dirs, func(t *testing.T, release string) {
-			old := helpNames(t, filepath.Join(release, "bin", program), nil)
+			old := namesOf(t, release, program, func() []string { return helpNames(t, filepath.Join(release, "bin", program), nil) })
 			if len(old) < 50 {
 				t.Fatalf("only %d names in the help of %s", len(old), program)
 			}
