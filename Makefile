@@ -58,8 +58,12 @@ test:
 slow: ## also the tests that take seconds each
 	SLOW=1 go test -timeout 20m ./...
 
+# Kubo writes package variables when it starts, so the race detector would report nodes that run side by side.
+EMBEDDED_SIMULATIONS := ^Test(Combined|SameInEveryForm|Isolated|Plans|ExpectedFailures|ScaleLostDisk|Embedded.*)$$
+
 race: ## the same with the race detector; packages without tests are not built
-	SLOW=1 go test -race -timeout 40m $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
+	SLOW=1 go test -race -timeout 40m $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | grep -v '/testing/sim$$')
+	SLOW=1 go test -race -timeout 90m -skip '$(EMBEDDED_SIMULATIONS)' ./internal/testing/sim
 
 e2e: build ## real processes, one package at a time: they share ports and cores
 	go test -tags e2e -count 1 -p 1 -parallel 5 -timeout 60m -v ./test/...
@@ -77,7 +81,7 @@ bacalhau: build ## a job of a real Bacalhau, in a network namespace; BACALHAU na
 release-check: ## the API, data and clients of earlier releases against this tree
 	RELEASES=$$(.ci/build-releases) && export RELEASES && \
 		go test -tags e2e -count 1 ./test/release && \
-		go test -tags e2e -count 1 -timeout 20m -run 'Release|Upgrade|Rollback' ./test/e2e
+		go test -tags e2e -count 1 -timeout 20m -parallel 5 -run 'Release|Upgrade|Rollback|OlderPeer|AnyPeerServes' ./test/e2e
 
 busy: ## three real peers and all cores at full load for D; reports how often the leader changed
 	BUSY=$(D) go test -tags e2e -count 1 -timeout 0 -v -run '^TestBusyPeers$$' ./test/e2e

@@ -8,7 +8,8 @@ step() {
     record=$(mktemp -d "$scratch/steps/$(printf %05d $SECONDS).XXXXXX")
     echo "=== begins: $name"
     set +e # unlike "||", this lets the subshell stop at its first error
-    { time { (set -e && "$@") >"$record/log" 2>&1; }; } 2>"$record/time"
+    # In a subshell, the CPU time excludes other steps that end meanwhile.
+    (time { (set -e && "$@") >"$record/log" 2>&1; }) 2>"$record/time"
     status=$?
     set -e
     read -r wall user system <"$record/time"
