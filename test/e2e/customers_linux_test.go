@@ -7,7 +7,7 @@ import "testing"
 // customerFunctions are shell functions. says checks the output of a command, and soon repeats one until it succeeds.
 const customerFunctions = `
 says() { local out; out=$("${@:2}" 2>&1) || true; grep -qi -- "$1" <<<"$out" || { echo "$*: $out" >&2; return 1; }; }
-soon() { for _ in $(seq 200); do "$@" 2>/dev/null && return; sleep 0.2; done; "$@"; }
+soon() { local try; for try in $(seq 120); do "$@" 2>/dev/null && return; sleep 0.$((try < 8 ? try + 1 : 9)); done; "$@"; }
 thrice() { "$@" && "$@" && "$@"; }
 page() { curl -q -sS -L -b jar -c jar "${@:2}" "$CLUSTER_URL/ui/$1"; }
 `

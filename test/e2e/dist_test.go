@@ -73,6 +73,19 @@ func writeRelease(t *testing.T, version string, programs ...string) string {
 	return dir
 }
 
+// shortenedProgram returns a copy of a program's first blocks, or at full size of all of it.
+func shortenedProgram(t *testing.T, program string) string {
+	path := filepath.Join(t.TempDir(), filepath.Base(program))
+	data, err := os.ReadFile(program)
+	if err == nil {
+		err = os.WriteFile(path, data[:sized(4<<20, len(data))], 0o700)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
 // publish can be called from any goroutine.
 func (s distSite) publish(dir string, flags ...string) (result distResult) {
 	args := append([]string{"--enc", "json", "dist", "publish", "--secret-key", s.key + ".key", dir}, flags...)
@@ -89,7 +102,8 @@ func TestDistributionSite(t *testing.T) {
 	publisher, other := c.peers[0], c.peers[1]
 	publisher.waitMetric("holdfast_node_connected_nodes", 1)
 	site := newDistSite(t, publisher)
-	first := site.publish(writeRelease(t, "v0.1.0", ctlBin, serviceBin))
+	ctl := shortenedProgram(t, ctlBin)
+	first := site.publish(writeRelease(t, "v0.1.0", ctl, shortenedProgram(t, serviceBin)))
 
 	var concurrent sync.WaitGroup
 	for _, version := range []string{"v0.0.9", "v0.2.0-rc1"} {
@@ -110,8 +124,8 @@ func TestDistributionSite(t *testing.T) {
 		t.Errorf("publishing through a peer without the IPNS key: %v, %s", err, problems)
 	}
 
-	fetchWithKubo(t, other, "/ipfs/"+first.Root.String(), "v0.1.0")
-	fetchWithKubo(t, other, resolveWithKubo(t, other, first.Name), "v0.0.9", "v0.1.0", "v0.2.0-rc1")
+	fetchWithKubo(t, other, ctl, "/ipfs/"+first.Root.String(), "v0.1.0")
+	fetchWithKubo(t, other, ctl, resolveWithKubo(t, other, first.Name), "v0.0.9", "v0.1.0", "v0.2.0-rc1")
 	site.checkSignatures(other, first.Name+"/holdfast/v0.1.0")
 }
 
@@ -138,7 +152,7 @@ func resolveWithKubo(t *testing.T, p *testPeer, name string) string {
 }
 
 // fetchWithKubo lists and downloads Holdfast with Kubo's distribution fetcher.
-func fetchWithKubo(t *testing.T, p *testPeer, site string, versions ...string) {
+func fetchWithKubo(t *testing.T, p *testPeer, ctl, site string, versions ...string) {
 	// Without a gateway, the fetcher would use a public one.
 	fetcher := migrations.NewHttpFetcher(site, fmt.Sprintf("http://127.0.0.1:%d", p.ports.gateway), "", 0)
 	defer fetcher.Close()
@@ -154,7 +168,7 @@ func fetchWithKubo(t *testing.T, p *testPeer, site string, versions ...string) {
 		t.Fatal(err)
 	}
 	got, _ := os.ReadFile(path)
-	if want, err := os.ReadFile(ctlBin); err != nil || !bytes.Equal(got, want) {
+	if want, err := os.ReadFile(ctl); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("%s: the fetched cluster-ctl differs from the published one (%v)", site, err)
 	}
 }

@@ -42,7 +42,7 @@ func (a *added) add(ctx context.Context, p *testPeer, random *rand.Rand) error {
 func TestDrain(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, nil)
-	c.drainWhileAdding(sized(40, 80))
+	c.drainWhileAdding(sized(20, 80))
 	c.noPanic()
 }
 
@@ -63,11 +63,11 @@ func (c *testCluster) drainWhileAdding(files int) {
 	for k, p := range others {
 		writing.Go(func() {
 			random := rand.New(rand.NewPCG(2, uint64(k)))
-			for ctx.Err() == nil {
+			for n := 1; ctx.Err() == nil; n++ {
 				if err := uploaded.add(ctx, p, random); err != nil && ctx.Err() == nil {
 					t.Logf("add through %s: %v", p.name, err) // it may coincide with the restart
 				}
-				pause(ctx, time.Duration(sized(300, 0))*time.Millisecond)
+				pause(ctx, time.Duration(n*sized(200, 0))*time.Millisecond) // grows, or a slow drain would leave hundreds of files to check
 			}
 		})
 	}

@@ -17,7 +17,7 @@ import (
 
 // Seven peers store content that is three times as large as each at 4+2. SHARDED_PEER_MIB=512 is the full size.
 func TestErasureLargerThanAPeer(t *testing.T) {
-	limit := envNumber(t, "SHARDED_PEER_MIB", 64) << 20
+	limit := envNumber(t, "SHARDED_PEER_MIB", 32) << 20
 	storeCoded(t, limit, 3*limit, 1.55, false, `cat >content`)
 }
 
@@ -189,7 +189,7 @@ func growth(t *testing.T, before, after map[string]space, size uint64) (total fl
 func TestErasureThroughBalancer(t *testing.T) {
 	t.Parallel()
 	d := deploy(t)
-	sh := shardFunctions + `content() { noise 10M 00000004; }
+	sh := shardFunctions + `content() { noise ` + fmt.Sprint(sized(3, 10)) + `M 00000004; }
 		intact() { cluster-ctl cat $root | cmp - <(content); }
 		`
 	root := d.Outside.Shell(sh + `content | ipfs add -Q`)

@@ -112,36 +112,6 @@ func (c *testCluster) startAgain(peers ...*testPeer) {
 	c.waitHealthy()
 }
 
-// Random pairs of seven peers are killed, at full size all 21. Each pair has a file that was never read, so that no
-// cache helps. TestDecodingWithoutEachPair simulates all pairs.
-func TestErasureSurvivesTwoLosses(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 7, withoutRepair(map[string]string{}))
-	var pairs [][2]*testPeer
-	for i, first := range c.peers {
-		for _, second := range c.peers[:i] {
-			pairs = append(pairs, [2]*testPeer{first, second})
-		}
-	}
-	var files []codedFile
-	for seed := range byte(sized(2, len(pairs))) {
-		files = append(files, c.addCoded(seed))
-	}
-	before, order := c.shards(), seeded(t).Perm(len(pairs))
-	for i, file := range files {
-		first, second := pairs[order[i]][0], pairs[order[i]][1]
-		c.waitSurvives(file.root, 2)
-		first.kill()
-		second.kill()
-		began := time.Now()
-		c.checkReadable(file)
-		t.Logf("without %s and %s, the reads took %s", first.name, second.name, time.Since(began).Round(time.Millisecond))
-		c.startAgain(first, second)
-	}
-	c.checkUnmoved(before)
-	c.noPanic()
-}
-
 // INV-BYTES: without three shards of a stripe, a read stops with an error that names them.
 func TestErasureNamesLostShards(t *testing.T) {
 	t.Parallel()

@@ -55,6 +55,7 @@ func TestContentLargerThanAPeer(t *testing.T) {
 	holder := firstHolder(t, d.Alice, root, peers)
 	stored := holder.Shell(localIPFS + " refs local | wc -l")
 	reader := kuboBeside(d, holder, "reader")
+	pinFromHolder(t, reader, holder, root)
 	reader.Shell(sh + `test $(content | ipfs add -Q --only-hash) = $root
 		ipfs cat $root | cmp - <(content)
 		test $(ipfs swarm peers | sed 's|.*/||' | sort -u | wc -l) = 1`)

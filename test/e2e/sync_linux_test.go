@@ -40,7 +40,7 @@ func TestSyncThroughBalancer(t *testing.T) {
 	if err := interrupted.Start(); err != nil {
 		t.Fatal(err)
 	}
-	d.Admin.Shell(customerFunctions + `soon says 'unfinished sync' cluster-ctl status --namespace alice --filter pinned`)
+	d.Admin.Shell(customerFunctions + `until says 'unfinished sync' cluster-ctl status --namespace alice --filter pinned; do sleep 0.2; done`) // soon could miss it
 	if err := interrupted.Process.Kill(); err != nil || interrupted.Wait() == nil {
 		t.Fatalf("the first run was not interrupted: %v", err)
 	}
