@@ -33,6 +33,7 @@ func (d *Daemon) serve(ctx context.Context, listeners, components *worker.Group)
 	leaderDeadline := time.Now().Add(max(leaderContactTime, d.opts.Config.HeartbeatTimeout))
 	d.setStage("applying the Raft log to the pinset")
 	d.catchUp(ctx)
+	d.awaitBootstrap(ctx)
 	d.setStage("reporting to the leader")
 	expected := func() bool {
 		return len(d.log.Members()) > 1 && d.membership.Outside() == nil && time.Now().Before(leaderDeadline)
@@ -65,6 +66,22 @@ func (d *Daemon) serve(ctx context.Context, listeners, components *worker.Group)
 			return nil
 		}
 		return d.membership.Leave(d.cluster.Leave, d.state)
+	}
+}
+
+// awaitBootstrap waits until the founder of a new cluster has committed itself as the first member. Before
+// that, a request that names this peer would be refused. Only a failing disk makes it time out.
+func (d *Daemon) awaitBootstrap(ctx context.Context) {
+	const interval, timeout = 5 * time.Millisecond, 10 * time.Second
+	if members := d.log.Members(); len(members) != 1 || members[0].ID != d.ID() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for d.state.ClusterID() == "" {
+		if !backoff.Sleep(ctx, interval) {
+			return
+		}
 	}
 }
 

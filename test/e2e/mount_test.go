@@ -67,7 +67,11 @@ func TestMounted(t *testing.T) {
 		}
 	}
 
-	_, rest, _ := strings.Cut(peer.proxied("add?cid-version=1", "of the cluster"), `"Hash":"`)
+	added := peer.proxied("add?cid-version=1", "of the cluster")
+	_, rest, found := strings.Cut(added, `"Hash":"`)
+	if !found {
+		t.Fatalf("add: %s", added)
+	}
 	cid, _, _ := strings.Cut(rest, `"`)
 	holds(filepath.Join(at, "ipfs", cid), "of the cluster")
 	peer.proxied("name/publish?allow-offline=true&arg=/ipfs/"+cid, "")

@@ -63,9 +63,7 @@ type Cluster struct {
 func New(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	w := newWorld(t, o)
-	first := w.addPeer()
-	first.info = datadir.ClusterInfo{ID: hex.EncodeToString(make([]byte, 16)), Secret: make([]byte, 32), Founder: true}
-	w.Start(first)
+	w.Start(w.addFounder())
 	for range o.Peers - 1 {
 		w.Join()
 	}
@@ -74,6 +72,13 @@ func New(t testing.TB, o Options) *Cluster {
 	c := &Cluster{world: w, clients: users, checker: &checker{world: w, clients: users, stop: make(chan struct{})}}
 	c.watching.Go(c.watchApplied)
 	return c
+}
+
+// addFounder adds the peer that bootstraps the cluster, without starting it.
+func (w *world) addFounder() *Peer {
+	p := w.addPeer()
+	p.info = datadir.ClusterInfo{ID: hex.EncodeToString(make([]byte, 16)), Secret: make([]byte, 32), Founder: true}
+	return p
 }
 
 // InjectFaults injects the given number of random faults, some of them overlapping.
