@@ -34,6 +34,7 @@ func TestMain(m *testing.M) {
 // TestADestinationFails breaks one or more of three destinations at every
 // moment of an add.
 func TestADestinationFails(t *testing.T) {
+	slow.Test(t)
 	full := api.Errorf(api.CodeNoSpace, "the disk is full")
 	gone := errors.New("connection reset")
 	config := Config{BatchBytes: 256 << 10}

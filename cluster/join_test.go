@@ -10,6 +10,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // Unauthorized or implausible join requests add nothing to the log.
@@ -73,6 +74,7 @@ func TestRefusedJoinsAreNotLogged(t *testing.T) {
 // A key identifies one peer: a second process with a running member's key is refused, but a member
 // that is down may rejoin.
 func TestOnePeerPerKey(t *testing.T) {
+	slow.Test(t)
 	w := newWorld(t, 3, nil)
 	for credential, reusable := range map[string]bool{"first": false, "second": false, "deployment": true} {
 		if err := w.cluster.CreateToken(t.Context(), api.TokenRequest{Hash: sha256.Sum256([]byte(credential)), ExpiresAt: time.Now().Add(time.Hour), Reusable: reusable}); err != nil {

@@ -10,11 +10,13 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // A pin that exceeds its max-size stays on its holders, because others would refuse it too. It does
 // not block a drain.
 func TestPinsThatExceedTheirSizeStay(t *testing.T) {
+	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetchWorld(t, 5, 0, nil)
 		options := factors(2, 2)

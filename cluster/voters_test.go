@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -64,6 +65,7 @@ func TestRolesAndForce(t *testing.T) {
 // A new leader does not know the others' states yet. That does not block the removal of a leaving
 // peer, such as the previous leader.
 func TestRemovalAtOnce(t *testing.T) {
+	slow.Test(t)
 	w := newWorld(t, 3, nil)
 	w.mu.Lock()
 	w.view = w.view[:1]

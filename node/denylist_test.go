@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 func denying(t *testing.T, rules ...string) *denylist.Lists {
@@ -112,6 +113,7 @@ func second(_ []byte, problem string) string { return problem }
 
 // Bitswap serves denied blocks to the nodes of the cluster only.
 func TestBitswapDenies(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	ctx := testContext(t)
 	secret, open := rawBlock(t, []byte("secret")), rawBlock(t, []byte("open"))

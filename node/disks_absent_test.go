@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -47,6 +48,7 @@ func TestRebuildKeepsPinsOfAbsentDisk(t *testing.T) {
 
 // GC keeps the blocks below one that may be on an absent disk, also after that disk is given up. (INV-KEPT)
 func TestGCWithAbsentDisk(t *testing.T) {
+	slow.Test(t)
 	ctx, c := testContext(t), testConfig(t)
 	leaf, root := rawBlock(t, []byte("in the database")), merkledag.NodeWithData(random(t, 100<<10))
 	if err := root.AddNodeLink("leaf", &merkledag.RawNode{Block: leaf}); err != nil {

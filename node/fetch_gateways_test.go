@@ -22,6 +22,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // testGateway serves a root with 600 subtrees of two leaves, which is more than a fetch's window. Each CAR also
@@ -139,6 +140,7 @@ func TestSourceGatewayObeysLimits(t *testing.T) {
 
 // A fetch saves all that the gateway has and says why it fails. The next one requests only the rest.
 func TestSourceGatewayLacksABlock(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	g, ctx, c := newTestGateway(t), testContext(t), testConfig(t)
 	var restored atomic.Bool

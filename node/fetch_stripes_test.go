@@ -10,11 +10,13 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
 // No IPFS node sends the blocks, as if they had to be decoded from another pin's stripes (INV-LINKED).
 func TestFetchOfBlocksInStripes(t *testing.T) {
+	slow.Test(t)
 	ctx, member := testContext(t), start(t, testConfig(t))
 	root := add(t, member, random(t, 64<<10), "chunker=size-1024")
 	for name, configure := range map[string]func(*Config){

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // distantPair returns two members that are not neighbours. Each is connected to a third one.
@@ -47,6 +48,7 @@ func distantPair(t *testing.T, ctx context.Context, idleTimeout time.Duration) (
 
 // Bitswap finds a block that only a distant member has, and the connection closes afterwards.
 func TestSearchConnectsToDistantMembers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	ctx := testContext(t)
 	a, b := distantPair(t, ctx, 2*time.Second)

@@ -8,10 +8,12 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // The CID of a shard, which a status can show, must not lead to the parity of a denied block.
 func TestDenyRuleWithholdsStripes(t *testing.T) {
+	slow.Test(t)
 	reader := newTenant(t, startPeersWith(t, 3, freeShift(t, 3), nil)[0], "a", api.NamespaceChange{})
 	admin, ctx, params := reader.admin(), t.Context(), api.NewAddParams()
 	params.Erasure, params.Chunker = "2+1", "size-16"

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // addSite uploads a directory with the file page, or only computes its CID.
@@ -38,6 +39,7 @@ func (c tenant) previewUnpin(root api.Cid, force bool) (p api.UnpinPreview) {
 }
 
 func TestTargetsOfNames(t *testing.T) {
+	slow.Test(t)
 	peers := startPeers(t, 2, freeShift(t, 2))
 	customer := func(t *testing.T, namespace string) tenant {
 		c := newTenant(t, peers[1], namespace, api.NamespaceChange{MaxBytes: new(uint64(15_000))})

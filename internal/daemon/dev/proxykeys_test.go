@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // kuboCall runs a command through the proxy, with a file if one is given, and returns the status and body.
@@ -37,6 +38,7 @@ func (c tenant) kuboMatch(command, pattern string, file ...string) string {
 const keyIDPattern = `k\w{50,}`
 
 func TestKeysThroughTheProxy(t *testing.T) {
+	slow.Test(t)
 	peers := startPeers(t, 2, freeShift(t, 2))
 	as := func(t *testing.T, p Peer, namespace string, scopes ...api.Scope) tenant {
 		token := api.Token{Namespace: namespace, Scopes: api.NewScopes(scopes...)}

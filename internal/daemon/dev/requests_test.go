@@ -12,6 +12,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 const anyStatus = "?status=queued,pinning,pinned,failed"
@@ -215,6 +216,7 @@ func TestRequestsOnHeldVersion(t *testing.T) {
 }
 
 func TestReplaceAtTheLimitOfRequests(t *testing.T) {
+	slow.Test(t)
 	c := newTenant(t, startPeers(t, 2, freeShift(t, 2))[1], "a", api.NamespaceChange{})
 	body, last := pinBody(rawCid(t, multihash.SHA2_256, 1), ""), ""
 	for range api.MaxClaimsPerCid {

@@ -14,10 +14,12 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // A peer with 512 MiB serves one namespace 16 downloads at a time, also of a file with large chunks.
 func TestSlowDownloadsOfLargeChunks(t *testing.T) {
+	slow.Test(t)
 	limit := debug.SetMemoryLimit(512 << 20)
 	defer debug.SetMemoryLimit(limit)
 	p := startPeers(t, 1, freeShift(t, 1))[0]

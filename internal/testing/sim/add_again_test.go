@@ -58,6 +58,7 @@ func (d addedDAG) addAtOnce(namespace string, options api.PinOptions) api.AddedO
 
 // INV-COPIES: every copy of every leaf is corrupt, and no peer has noticed.
 func TestAddOverUnnoticedCorruption(t *testing.T) {
+	slow.Test(t)
 	forms := map[string]api.PinOptions{"whole": replicas(1, 2), "shards": inLargeShards(""), "stripes": {Erasure: "2+1"}}
 	for first, before := range forms {
 		for second, after := range forms {
@@ -114,6 +115,7 @@ func TestCodedAddWithADeadHolder(t *testing.T) {
 
 // INV-COPIES: the shards would be safe, but too few holders of the root are left.
 func TestShardedAddWithDeadHoldersOfTheRoot(t *testing.T) {
+	slow.Test(t)
 	for form, options := range map[string]api.PinOptions{"shards": inLargeShards(""), "stripes": {Erasure: "2+1"}} {
 		for name, count := range map[string]int{"one": 1, "both": 2} {
 			t.Run(form+"/"+name, func(t *testing.T) {
@@ -138,6 +140,7 @@ func TestShardedAddWithDeadHoldersOfTheRoot(t *testing.T) {
 
 // INV-FORM: the old shards stay until new ones are built, and the pin returns to its owner's form.
 func TestPlainAddOverUnreadableShards(t *testing.T) {
+	slow.Test(t)
 	for form, options := range map[string]api.PinOptions{"shards": inLargeShards(""), "stripes": {Erasure: "2+1"}} {
 		for _, namespace := range []string{api.DefaultNamespace, "other"} {
 			t.Run(form+"/"+namespace, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/proof"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
@@ -33,6 +34,7 @@ func (d movedDAG) expectPinnedFor(namespace string, length time.Duration) {
 
 // INV-ISOLATED
 func TestPinStaysPinnedWhileAnotherNamespaceConvertsIt(t *testing.T) {
+	slow.Test(t)
 	forms := map[string]api.PinOptions{"whole": replicas(2, 2), "shards": {Shard: true}, "2+1": {Erasure: "2+1"}, "2+2": {Erasure: "2+2"}}
 	for own, options := range forms {
 		for other, others := range forms {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // embedded returns options under which the numbered content and the chunks of addFile go to small packs.
@@ -138,6 +139,7 @@ func TestEmbeddedDestroyedPeer(t *testing.T) {
 
 // Embedded nodes recover from each fault without help. SIM_SEED changes the peers that the faults hit.
 func TestEmbeddedFaults(t *testing.T) {
+	slow.Test(t)
 	o := embedded(3, 2)
 	o.Seed = envNumber(t, "SIM_SEED", 1)
 	o.Disks *= int(o.Seed % 2)

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -58,6 +59,7 @@ func (d stripedDAG) warningOf(request string, options api.PinOptions) (warning s
 }
 
 func TestCrowdedStripesAreReported(t *testing.T) {
+	slow.Test(t)
 	for _, test := range []struct {
 		request, tag, values string
 		options              api.PinOptions

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
@@ -58,6 +59,7 @@ func (d stripedDAG) pauseCluster() {
 }
 
 func TestStripeRepairKeepsAFailingHolder(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 3}, func(c *Cluster) {
 		d, p := c.storeStriped("2+1"), c.Follower()
 		spare := d.spare()
@@ -93,6 +95,7 @@ func TestStripeRepairWithoutMarginInMaintenance(t *testing.T) {
 }
 
 func TestStripeRepairRetriesBeforeItMoves(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 3, Configure: keepDegraded}, func(c *Cluster) {
 		d := c.storeStriped("2+1")
 		others := d.keepQuorumOn(c.Leader())
@@ -112,6 +115,7 @@ func TestStripeRepairRetriesBeforeItMoves(t *testing.T) {
 }
 
 func TestStripeRepairCountsNoEmptyReplacement(t *testing.T) {
+	slow.Test(t)
 	for _, code := range []api.Code{api.CodeNoSpace, api.CodeInternal} {
 		t.Run(string(code), func(t *testing.T) {
 			simulate(t, Options{Peers: 4, Configure: withDefaultGrace}, func(c *Cluster) {

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/stripe"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -39,6 +40,7 @@ func (d movedDAG) expectCode(code api.Erasure) api.Pin {
 }
 
 func TestErasureConversionsAmongAllForms(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 6}, func(c *Cluster) {
 		d := c.newMovedDAG().store(api.PinOptions{})
 		for _, code := range []api.Erasure{"4+2", "2+1", "", "3+3"} {
@@ -218,6 +220,7 @@ func TestErasureCodeOutlastsAnotherNamespacesAdd(t *testing.T) {
 }
 
 func TestErasureReplacesRootHoldersWithoutGrace(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 6, Configure: withDefaultGrace}, func(c *Cluster) {
 		d := c.storeStriped("2+2")
 		before, _ := d.stored()

@@ -143,6 +143,7 @@ func TestPendingPinsDecodeARemovedPin(t *testing.T) {
 }
 
 func TestRemovedDegradedStripesGoAway(t *testing.T) {
+	slow.Test(t)
 	for name, test := range map[string]struct {
 		remove func(degradedDAG)
 		limit  time.Duration

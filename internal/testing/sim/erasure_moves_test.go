@@ -139,6 +139,7 @@ func (d stripedDAG) wantRefusal(err error, cause string) {
 }
 
 func TestStripeMovesNothingInRestarts(t *testing.T) {
+	slow.Test(t)
 	for _, code := range []api.Erasure{"2+1", "2+2"} {
 		t.Run(string(code), func(t *testing.T) {
 			simulate(t, Options{Peers: code.Width() + 1, Configure: withDefaultGrace}, func(c *Cluster) {
@@ -162,6 +163,7 @@ func TestStripeMovesNothingInRestarts(t *testing.T) {
 }
 
 func TestStripeMovesWhenAZoneIsLostAndReturns(t *testing.T) {
+	slow.Test(t)
 	zones := 0
 	inZones := func(c *config.Config) {
 		withDefaultGrace(c)
@@ -274,6 +276,7 @@ func TestStripeMovesWaitForEnoughShards(t *testing.T) {
 }
 
 func TestStripeMovesResumeAfterALongOutage(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 3}, func(c *Cluster) {
 		d := c.storeStriped("2+1")
 		others := d.keepQuorumOn(c.Leader())
@@ -291,6 +294,7 @@ func TestStripeMovesResumeAfterALongOutage(t *testing.T) {
 
 // In maintenance, nothing else removes the allocations that a returning peer has made useless.
 func TestStripeMovesFreeTheOnlySparePeer(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		d := c.storeStriped("2+2")
 		spare, stripes := d.spare(), len(d.shards())/4

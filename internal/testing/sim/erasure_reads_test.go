@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/manifest"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/stripe"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 )
@@ -70,6 +71,7 @@ func (d decodedDAG) holdersOfAStripe() (_ *api.Stripe, holders []*Peer) {
 
 // The reads begin before the two peers are known to be down.
 func TestDecodingWithoutEachPair(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 7, Configure: keepDegraded}, func(c *Cluster) {
 		d := c.newDecodedDAG("4+2")
 		for i, first := range c.Peers() {

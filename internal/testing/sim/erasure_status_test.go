@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -77,6 +78,7 @@ func TestErasureStatusShowsOnePin(t *testing.T) {
 }
 
 func TestErasureStatusAsPeersFail(t *testing.T) {
+	slow.Test(t)
 	withCodedFile(t, api.DefaultNamespace, "4+1", nil, func(ctx context.Context, f shardedFile) {
 		down := slices.DeleteFunc(slices.Clone(f.Peers()), func(p *Peer) bool { return p == f.Leader() || f.pin.AllocatedTo(p.ID) })[:2]
 		down[0].Crash(0)

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/model"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // importUnpinned stores a block on p alone.
@@ -36,6 +37,7 @@ func (c *Cluster) importUnpinned(p *Peer, b blocks.Block) {
 
 // The last block of another peer's stalled pin arrives between the marking and the sweep. (INV-SOURCE)
 func TestEmbeddedGCKeepsStalledPinThatBecomesComplete(t *testing.T) {
+	slow.Test(t)
 	for name, test := range map[string]struct{ blocks, late int }{"root": {3, 2}, "inner block": {3, 1}, "single block": {1, 0}} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, embedded(2, 0), func(c *Cluster) {

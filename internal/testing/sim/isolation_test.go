@@ -377,6 +377,7 @@ func TestShallowCopyIsRepaired(t *testing.T) {
 
 // A tenant's pin that never had a copy does not block a drain, although no other peer can take it.
 func TestDrainOfAPinThatFitsNowhere(t *testing.T) {
+	slow.Test(t)
 	for _, b := range []behaviour{
 		{name: "one replica", options: replicas(1, 1)},
 		{name: "two replicas"},

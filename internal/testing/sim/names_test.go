@@ -20,11 +20,13 @@ import (
 	registry "github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/ipnskey"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // INV-NAME
 func TestNamesUnderLeaderChanges(t *testing.T) {
+	slow.Test(t)
 	simulateNames(t, Options{Peers: 3, TuneConsensus: smallSnapshots}, func(c nameCluster) {
 		name := wantNames(c, "", "a", naming.Service.Create, "site").Name
 		ctx, stop := context.WithCancel(context.Background())

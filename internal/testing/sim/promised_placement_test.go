@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 func TestPlacementKeepsLessOnlyWithTheRight(t *testing.T) {
@@ -67,6 +68,7 @@ func TestPlacementKeepsTheCopyOfAHolderThatIsDown(t *testing.T) {
 
 // INV-ISOLATED: only one peer has the tag that default requires.
 func TestTagsOfAnotherNamespaceCostNoCopy(t *testing.T) {
+	slow.Test(t)
 	for copies, options := range map[int]api.PinOptions{2: {Avoid: []string{"disk=c"}}, 3: {Erasure: "2+2"}} {
 		t.Run(fmt.Sprint(copies), func(t *testing.T) {
 			simulate(t, Options{Peers: 4, Configure: taggedInTurn("disk", "abbb")}, func(c *Cluster) {

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 func asCustomer(namespace string) context.Context {
@@ -88,6 +89,7 @@ func TestPromisedCodeWaitsBehindWholeCopies(t *testing.T) {
 }
 
 func TestPromisedReplicasCanBeRepaired(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		d := c.withCustomers()
 		d.pinIn("b", askFor("2+1"))
@@ -157,6 +159,7 @@ func TestPromisedCodeGivesWayToADrain(t *testing.T) {
 }
 
 func TestPromisedShardsHoldWhatFitsNowhereElse(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 4, Configure: func(c *config.Config) { c.ReplicationMax = 1 }}, func(c *Cluster) {
 		d := c.withCustomers()
 		for _, p := range c.Peers() {
@@ -203,6 +206,7 @@ func TestConversionKeepsLessOnlyWithTheRight(t *testing.T) {
 
 // Whether b's claim counts depends on the size, which a conversion learns only at its end.
 func TestPromisesIgnoreAClaimOverItsQuota(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 6}, func(c *Cluster) {
 		d := c.newMovedDAG()
 		c.createNamespace(api.Namespace{Name: "a"})
@@ -218,6 +222,7 @@ func TestPromisesIgnoreAClaimOverItsQuota(t *testing.T) {
 }
 
 func TestPromisedCodeStartsWhenThePinIsComplete(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		d := c.withCustomers()
 		c.must(c.Origin.GC(context.Background(), nil))
@@ -244,6 +249,7 @@ func TestRefusedDrainNamesTheNamespace(t *testing.T) {
 }
 
 func TestPinOnEveryPeerGetsWholeCopiesIfTheyFit(t *testing.T) {
+	slow.Test(t)
 	for name, fits := range map[string]bool{"they fit": true, "one peer is too small": false} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, Options{Peers: 4}, func(c *Cluster) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 const (
@@ -53,6 +54,7 @@ func (c *Cluster) wantReplacedAfter(wait time.Duration, p *Peer) {
 
 // Each peer in turn reboots as the leader or a follower, and its node takes long to start.
 func TestRebootMovesNothing(t *testing.T) {
+	slow.Test(t)
 	for name, options := range map[string]api.PinOptions{
 		"whole": replicas(2, 2), "sharded": inSmallShards(replicas(2, 2)), "coded": inSmallShards(api.PinOptions{Erasure: "2+1"}),
 	} {
@@ -79,6 +81,7 @@ func TestRebootMovesNothing(t *testing.T) {
 
 // The grace neither ends early nor begins again, whatever happens to the leader.
 func TestRebootGraceOutlastsTheLeader(t *testing.T) {
+	slow.Test(t)
 	for name, disturb := range map[string]func(c *Cluster, leader, other *Peer){
 		"stays":   func(*Cluster, *Peer, *Peer) {},
 		"changes": func(c *Cluster, _, other *Peer) { c.MakeLeader(other) },
@@ -113,6 +116,7 @@ func TestRebootGraceOutlastsTheLeader(t *testing.T) {
 }
 
 func TestRebootGraceEndsEarly(t *testing.T) {
+	slow.Test(t)
 	stopped := func(then func(*Cluster, *Peer)) func(*Cluster, *Peer) {
 		return func(c *Cluster, p *Peer) { p.Stop(); time.Sleep(rebootTime); then(c, p) }
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // loseShards pins a DAG in the namespace b, and crashes two peers without which it cannot be read.
@@ -38,6 +39,7 @@ func (d movedDAG) crashTwoHolders() (layout string, restart func()) {
 }
 
 func TestPinByCIDReplacesLostShards(t *testing.T) {
+	slow.Test(t)
 	for form, options := range map[string]api.PinOptions{"shards": inLargeShards(""), "stripes": {Erasure: "2+1"}} {
 		for _, namespace := range []string{"a", "b"} {
 			t.Run(form+"/"+namespace, func(t *testing.T) {
@@ -90,6 +92,7 @@ func TestPinByCIDKeepsItsBuildWhenAClaimLeaves(t *testing.T) {
 
 // INV-FORM: the next layout has the only readable copy. The requested form follows it.
 func TestRequestKeepsTheLayoutThatReplacesLostShards(t *testing.T) {
+	slow.Test(t)
 	for name, test := range map[string]struct {
 		request func(movedDAG)
 		form    api.Form

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/archive"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/restore"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/target"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // archivedDAG is a pin with a content backup. Its cluster needs the options of withOperator.
@@ -92,6 +93,7 @@ func (d archivedDAG) awaitCode(code api.Erasure) {
 }
 
 func TestRestoreOfACodeBesideADeadPeer(t *testing.T) {
+	slow.Test(t)
 	for name, test := range map[string]struct {
 		namespace       string
 		code, meanwhile api.Erasure

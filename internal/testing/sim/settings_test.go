@@ -10,10 +10,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/model"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // The seven peers include learners, and the change is made through a follower.
 func TestPasswordChangesEverywhereWithinTwoSeconds(t *testing.T) {
+	slow.Test(t)
 	allowHost := func(_ int, c *config.Config) { c.AllowedHosts = []string{"restapi"} }
 	simulate(t, Options{Peers: 7, HTTP: true, ConfigurePeer: allowHost}, func(c *Cluster) {
 		driver := &modelDriver{cluster: c, transports: map[model.Peer]*http.Transport{}}

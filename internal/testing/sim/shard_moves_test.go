@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/proof"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -182,6 +183,7 @@ func TestShardMovesInADrain(t *testing.T) {
 }
 
 func TestShardMovesOfABuildWithoutContent(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 5}, func(c *Cluster) {
 		d := c.newMovedDAG()
 		d.must(c.Origin.PutBlocks(context.Background(), d.blocks[1:]))

@@ -24,6 +24,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -179,6 +180,7 @@ func (f shardedFile) wantShardsShown(ctx context.Context, shown bool) {
 }
 
 func TestShardStatusNamesAnUnavailableShard(t *testing.T) {
+	slow.Test(t)
 	withShardedFile(t, api.DefaultNamespace, func(ctx context.Context, f shardedFile) {
 		leader := f.Leader()
 		var holders []*Peer // of a shard, as far as possible without those of the root

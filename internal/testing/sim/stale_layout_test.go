@@ -94,6 +94,7 @@ func inLargeShards(code api.Erasure) api.PinOptions {
 
 // INV-FORM: the export names shards that a conversion and a GC have removed since.
 func TestImportOfAStaleLayout(t *testing.T) {
+	slow.Test(t)
 	for name, test := range map[string]struct {
 		code, next api.Erasure
 		to         string

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -36,6 +37,7 @@ func TestTenants(t *testing.T) {
 // Until the last peer is upgraded from command version 7, pins work and namespaces are refused.
 // Afterwards the existing pins are the default namespace's claims.
 func TestUpgradeToNamespaces(t *testing.T) {
+	slow.Test(t)
 	simulate(t, Options{Peers: 3, CommandVersion: api.NamespacesSince - 1, TuneConsensus: smallSnapshots}, func(c *Cluster) {
 		w := &Workload{Clients: 3, Keys: 5, Each: 1000, Think: time.Second}
 		w.Begin(c)
