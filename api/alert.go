@@ -112,6 +112,10 @@ const (
 	AlertLink          = "link"            // the peer cannot reach another peer that is up
 	AlertNoPublicPeers = "no_public_peers" // a public peer's IPFS node has no connection outside the cluster
 
+	AlertSick        = "sick"          // the peer is up, but its disk, links or log are far slower than the others'
+	AlertSpread      = "spread"        // the voters or pins, as the subject says, depend on one zone although they need not
+	AlertTooFewPeers = "too_few_peers" // the cluster has fewer peers than the default minimum of replicas
+
 	AlertContentBackup = "content_backup" // a scheduled content backup failed, missed pins or is overdue
 
 	AlertScrubLate = "scrub_late" // the peer's scrub has not ended within scrub.interval of being due

@@ -15,6 +15,8 @@ type Repair struct {
 	// PinsPerSecond is the rate limit for moves, in pins.
 	PinsPerSecond  uint64 `json:"pins_per_second"`
 	BytesPerSecond uint64 `json:"bytes_per_second"` // rate limit in bytes; 0 means no limit
+	// Zones is as in Verdict.
+	Zones []ZoneLoss `json:"zones,omitempty"`
 }
 
 // RepairReason is a reason for moving replicas.

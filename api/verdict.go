@@ -31,6 +31,9 @@ type Verdict struct {
 	// Notices lists what may be a mistake or may be intended, such as settings that differ between peers.
 	// Their status is healthy.
 	Notices []HealthProblem `json:"notices,omitempty"`
+	// Zones says what the loss of each zone would do. It is absent if all peers are in one zone, or if the leader has
+	// not answered. It does not affect Status; the alert spread does.
+	Zones []ZoneLoss `json:"zones,omitempty"`
 }
 
 // Healthy reports whether the cluster is known to have no problem.
