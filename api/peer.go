@@ -64,6 +64,8 @@ type ID struct {
 	// HeardSeconds is the time since the leader last heard from the peer, as far as the queried peer
 	// knows; nil unless the state is unknown.
 	HeardSeconds *float64 `json:"heard_seconds_ago,omitempty"`
+	// Sick says why the peer is avoided although it is running; absent unless it is sick.
+	Sick *Sickness `json:"sick,omitempty"`
 	// Alerts are the names of the peer's active alerts.
 	Alerts []string `json:"alerts,omitempty"`
 }

@@ -73,6 +73,8 @@ type PeerReport struct {
 	Rotations int `json:",omitempty" codec:",omitempty"`
 	// SwarmKey is the fingerprint of the key of the embedded node's private swarm, if it has one.
 	SwarmKey string `json:",omitempty" codec:",omitempty"`
+	// Vitals are what the leader needs to decide whether the peer is sick. They are zero from older versions.
+	Vitals Vitals `json:",omitzero" codec:",omitempty"`
 	// Has is the version of the leader's view that the peer has, so that the reply can omit what has not
 	// changed. It is nil from older versions, and in a PeerView.
 	Has *ViewVersion `json:",omitempty"`
@@ -148,6 +150,8 @@ type PeerView struct {
 	// Undialable reports that the peer is connected to the leader but accepts no connection at its
 	// addresses, as behind NAT.
 	Undialable bool `json:",omitempty"`
+	// Sick is nil unless the peer is running but sick, which does not change State. It must not be modified.
+	Sick *Sickness `json:",omitempty" codec:",omitempty"`
 	// Stopped is when the peer shut down cleanly, by the local clock. It is zero once the peer is up again or its
 	// next process has failed.
 	Stopped time.Time `json:"-" codec:"-"`
