@@ -47,6 +47,7 @@ func (n *Node) Sync(ctx context.Context) error {
 		return err
 	}
 	defer done()
+	o.beforeWrite()
 	if err := o.core.Repo.Datastore().Sync(ctx, blockstore.BlockPrefix); err != nil {
 		return withCause(ctx, fmt.Errorf("sync blocks: %w", blockrepo.WrapDiskFull(err)))
 	}
@@ -158,6 +159,7 @@ func (o *openNode) write(ctx context.Context, bs []blocks.Block) error {
 		return err
 	}
 	defer release()
+	o.beforeWrite()
 	if err := o.core.Blockstore.PutMany(ctx, bs); err != nil {
 		return fmt.Errorf("write %d blocks: %w", len(bs), blockrepo.WrapDiskFull(err))
 	}

@@ -42,6 +42,7 @@ func (n *Node) updatePins(ctx context.Context, what string, change func(context.
 		return withCause(ctx, err)
 	}
 	defer release()
+	o.beforeWrite()
 	n.pinMu.Lock()
 	defer n.pinMu.Unlock()
 	store := o.store

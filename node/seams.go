@@ -83,6 +83,13 @@ func (n *Node) openSeamRepo(ctx context.Context) (*overlaidRepo, *blockrepo.Spac
 	return r, space, err
 }
 
+// beforeWrite calls the seam of that name, if there is one.
+func (o *openNode) beforeWrite() {
+	if own, _ := o.core.Repo.(extendedRepo); own.seams != nil && own.seams.BeforeWrite != nil {
+		own.seams.BeforeWrite()
+	}
+}
+
 // seamExchange decorates the exchange of Kubo's block service.
 func seamExchange(r repo.Repo, base exchange.Interface) exchange.Interface {
 	if own, _ := r.(extendedRepo); own.seams != nil {

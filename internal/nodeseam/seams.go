@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Seams replace the node's file system, libp2p host and bitswap. All fields are required.
+// Seams replace the node's file system, libp2p host and bitswap. All fields but BeforeWrite are required.
 type Seams struct {
 	FS      vfs.FS // for the repository and the disks; it must report its free space
 	Key     crypto.PrivKey
@@ -24,6 +24,9 @@ type Seams struct {
 	// are real, so the node's own requests must not get them.
 	Remind func(context.Context, ...blocks.Block) error
 	Limits Limits
+	// BeforeWrite is called before blocks or pins are written or synced. Unlike FS it is called under no
+	// mutex, so it can block without stopping a simulated clock.
+	BeforeWrite func()
 	// Opened is called while the node opens. The methods of Node fail until it is ready.
 	Opened func(Node)
 }

@@ -24,6 +24,7 @@ type Options struct {
 	LeaseLinger    time.Duration           // how long a finished write delays GC; 0 means the default
 	CommandVersion uint32                  // highest command version that the peers support; 0 means the current one
 	HTTP           bool                    // the peers serve their HTTP APIs; see Peer.Dial
+	ZoneLink       ZoneLink                // between peers with different tags "zone"
 	// TuneTracker adjusts each peer's tracker settings. It may be nil.
 	TuneTracker func(*pintracker.Config)
 	// ExtendNode adds optional methods to each peer's IPFS node. It may be nil.

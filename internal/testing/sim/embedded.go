@@ -57,7 +57,8 @@ func (p *Peer) embed(proc *process, seams *daemon.Seams) error {
 	}
 	host, l := p.world.swarm.Enter(p.IPFS, multiaddr.StringCast(fmt.Sprintf("/memory/%d", 1000+p.number))), p.world.options.Limits
 	seams.Node, seams.Embedded = nil, &nodeseam.Seams{
-		FS: nodeFS{p.withPackFaults(p.fs), &p.full}, Key: self.Key, Keys: keys, Host: host.Libp2p(), Bitswap: host.Bitswap(), Remind: host.Remind,
+		FS: nodeFS{proc.disks.withProbes(p.withPackFaults(p.fs)), &p.full}, BeforeWrite: proc.disks.wait,
+		Key: self.Key, Keys: keys, Host: host.Libp2p(), Bitswap: host.Bitswap(), Remind: host.Remind,
 		Limits: nodeseam.Limits{PackBytes: l.PackBytes, LargeBlockBytes: l.LargeBlockBytes, GCBatch: l.GCBatch, GCMarks: l.GCMarks, LostBlocks: l.LostBlocks},
 		Opened: func(n nodeseam.Node) {
 			proc.node.Store(&n)

@@ -21,6 +21,7 @@ type network struct {
 	snapshots atomic.Uint64 // number of snapshots sent
 
 	mu            sync.Mutex
+	wan           wan
 	blocked       map[link]bool
 	loss          map[link]float64       // fraction of messages dropped
 	slow          map[link]time.Duration // maximum delay; 0 means baseDelay
@@ -44,23 +45,34 @@ const baseDelay = 2 * time.Millisecond
 func newNetwork(seed uint64) *network {
 	return &network{seed: seed, blocked: map[link]bool{}, loss: map[link]float64{}, slow: map[link]time.Duration{},
 		rngs: map[link]*rand.Rand{}, running: map[peer.ID]*process{}, stoppedAt: map[peer.ID]time.Time{},
-		changedAt: map[link]time.Time{}, leaders: map[uint64]peer.ID{}}
+		changedAt: map[link]time.Time{}, leaders: map[uint64]peer.ID{},
+		wan: wan{zones: map[peer.ID]string{}, packetLoss: map[peer.ID]float64{}, busyUntil: map[[2]string]time.Time{}}}
+}
+
+// rngOf returns the random source of a link. The caller holds mu.
+func (n *network) rngOf(l link) *rand.Rand {
+	rng := n.rngs[l]
+	if rng == nil {
+		h := fnv.New64a()
+		_, _ = h.Write([]byte(l.from + l.to)) // never fails (hash.Hash)
+		rng = rand.New(rand.NewPCG(n.seed, h.Sum64()))
+		n.rngs[l] = rng
+	}
+	return rng
 }
 
 // fate returns the delay of a message and whether it is lost.
 func (n *network) fate(from, to peer.ID) (delay time.Duration, lost bool) {
+	return n.fateAfter(link{from, to}, 0)
+}
+
+// fateAfter is fate for a message that has waited behind others. It has crossed the wan meanwhile.
+func (n *network) fateAfter(l link, waited time.Duration) (delay time.Duration, lost bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	l := link{from, to}
-	rng := n.rngs[l]
-	if rng == nil {
-		h := fnv.New64a()
-		_, _ = h.Write([]byte(from + to)) // never fails (hash.Hash)
-		rng = rand.New(rand.NewPCG(n.seed, h.Sum64()))
-		n.rngs[l] = rng
-	}
+	rng := n.rngOf(l)
 	maxDelay := cmp.Or(n.slow[l], baseDelay)
-	delay = time.Duration(rng.Int64N(int64(maxDelay)))
+	delay = time.Duration(rng.Int64N(int64(maxDelay))) + max(n.wan.latency(l, rng)-waited, 0)
 	vanishes := rng.Float64() < n.loss[l]
 	return delay, vanishes || n.blocked[l]
 }
@@ -90,6 +102,7 @@ func (n *network) heal() {
 	clear(n.blocked)
 	clear(n.loss)
 	clear(n.slow)
+	clear(n.wan.packetLoss)
 }
 
 // enter makes a process reachable, replacing any earlier process of the same peer.

@@ -60,6 +60,7 @@ type process struct {
 	daemon  *daemon.Daemon
 	logs    *durableLogs
 	raft    *raftLink
+	rpc     rpcLink
 	cancel  context.CancelFunc
 	done    chan struct{}                        // closed when Run has returned
 	err     error                                // result of Run
@@ -70,7 +71,8 @@ type process struct {
 	writes  atomic.Int64                         // writes left until the file system fails; negative means no limit
 	reads   *faultfs.FS                          // injects read faults
 	node    atomic.Pointer[nodeseam.Node]        // nil unless an embedded node has opened
-	ports   ports                                // its HTTP listeners
+	disks   freezer
+	ports   ports // its HTTP listeners
 }
 
 func (i *process) crashed() bool {
@@ -102,14 +104,15 @@ const dir = "peer"
 // start starts a process on the peer's disks.
 func (p *Peer) start() error {
 	life, kill := context.WithCancel(context.Background())
-	proc := &process{peer: p, logs: &durableLogs{disk: p.logs, slow: p.diskDelay()}, done: make(chan struct{}),
+	proc := &process{peer: p, done: make(chan struct{}),
 		dead: life.Done(), kill: kill,
 		onKill: func(do func()) func() bool { return context.AfterFunc(life, do) }}
+	proc.logs = &durableLogs{disk: p.logs, slow: p.diskDelay(proc)}
 	proc.raft = newRaftLink(p.world.net, proc)
 	proc.writes.Store(-1)
 	proc.mayExit.Store(p.removed) // it exits when it learns of its removal
 	proc.reads = faultfs.New(p.fs)
-	fs := proc.withWriteFaults(proc.reads)
+	fs := proc.disks.withProbes(proc.withWriteFaults(proc.reads))
 	if err := fs.MkdirAll(fs.PathJoin(dir, "raft"), 0o700); err != nil {
 		return err
 	}
@@ -167,22 +170,27 @@ func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 		Raft: func(allowed func(peer.ID) bool) (daemon.RaftBackend, error) {
 			proc.raft.allowed.Store(&allowed)
 			stable, err := consensus.NewStable(fs, fs.PathJoin(dir, "raft", "vote.json"))
-			return daemon.RaftBackend{Transport: proc.raft, Logs: proc.logs, Stable: slowStable{stable, p.diskDelay()},
+			return daemon.RaftBackend{Transport: proc.raft, Logs: proc.logs, Stable: slowStable{stable, p.diskDelay(proc)},
 				Close: func() error { return nil }}, err
 		},
 		RPC: func(services rpc.Services, roleOf func(peer.ID) rpc.Role) (rpc.Transport, error) {
 			if proc.crashed() {
 				return nil, errCrashed
 			}
-			return rpcLink{p.world.rpc.Serve(p.ID, services, roleOf), p.world.net, proc}, nil
+			proc.rpc = rpcLink{p.world.rpc.Serve(p.ID, services, roleOf), p.world.net, proc}
+			return proc.rpc, nil
 		},
 		Node: func(wanted contract.Wanted) (daemon.Node, error) {
 			node, err := fake.New(fake.Config{World: p.world.nodes, Disk: p.Disk, Wanted: wanted, Opening: p.world.options.NodeStartDelay,
 				LeaseLinger: p.world.options.LeaseLinger,
 				Elsewhere:   func() contract.Reading { return proc.daemon.ReadMembers() },
 				Fault: func(op fake.Op) error {
-					if op.Name == "put" || op.Name == "write" {
+					switch op.Name {
+					case "put", "write":
 						time.Sleep(p.world.options.WriteDelay)
+						proc.disks.wait()
+					case "sync", "pin", "unpin":
+						proc.disks.wait()
 					}
 					if proc.crashed() {
 						return errCrashed
@@ -234,11 +242,12 @@ func (i *process) injectReadFaults(plan faultfs.Plan) {
 	i.logs.injectFaults(plan)
 }
 
-// diskDelay returns a function that sleeps for the peer's disk latency.
-func (p *Peer) diskDelay() func() {
+// diskDelay returns a function that sleeps for the peer's disk latency, and while its disks are frozen.
+func (p *Peer) diskDelay(proc *process) func() {
 	rng := p.world.newRand()
 	var mu sync.Mutex
 	return func() {
+		proc.disks.wait()
 		maxDelay := p.slow.Load()
 		if maxDelay == 0 {
 			return
@@ -262,6 +271,7 @@ func (p *Peer) Stop() {
 	if proc == nil {
 		return
 	}
+	proc.disks.thaw()
 	expected := proc.mayExit.Swap(true)
 	applied := uint64(0)
 	if proc.ready() {
@@ -300,6 +310,7 @@ func (p *Peer) Crash(unsynced int) {
 	p.world.must(err)
 	p.fs = p.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: unsynced, RNG: p.world.newRand()})
 	p.minApplied = durable
+	proc.disks.thaw()
 	proc.cancel()
 	p.world.zombies = append(p.world.zombies, proc)
 }

@@ -80,6 +80,7 @@ type message struct {
 	command  any
 	reader   io.Reader
 	answer   chan raft.RPCResponse
+	queued   time.Time // when it was created, or delivered
 	deadline time.Time
 	timer    *time.Timer
 	cancel   <-chan struct{} // may be nil
@@ -92,7 +93,7 @@ func (l *raftLink) message(target raft.ServerAddress, command any, reader io.Rea
 		return nil, err
 	}
 	return &message{to: to, command: command, reader: reader, answer: make(chan raft.RPCResponse, 1),
-		deadline: time.Now().Add(timeout)}, nil
+		queued: time.Now(), deadline: time.Now().Add(timeout)}, nil
 }
 
 // after resets the message's timer and returns its channel.
@@ -134,7 +135,7 @@ func (l *raftLink) wait(m *message, delay time.Duration, lost bool) error {
 
 // send delivers a message to the target's consumer.
 func (l *raftLink) send(m *message) error {
-	delay, lost := l.net.fate(l.id(), m.to)
+	delay, lost := l.net.fateAfter(link{l.id(), m.to}, time.Since(m.queued))
 	if err := l.wait(m, delay, lost); err != nil {
 		return err
 	}
@@ -142,7 +143,7 @@ func (l *raftLink) send(m *message) error {
 	if target == nil || target.raft == nil {
 		return errRefused
 	}
-	m.target = target.raft
+	m.target, m.queued = target.raft, time.Now()
 	if allowed := m.target.allowed.Load(); allowed == nil || !(*allowed)(l.id()) {
 		return errRefused
 	}
@@ -169,6 +170,7 @@ func (l *raftLink) send(m *message) error {
 // receive waits for the response to a sent message.
 func (l *raftLink) receive(m *message) (any, error) {
 	var response raft.RPCResponse
+	waited := time.Since(m.queued)
 	select {
 	case response = <-m.answer:
 	case <-m.after(time.Until(m.deadline)):
@@ -180,7 +182,7 @@ func (l *raftLink) receive(m *message) (any, error) {
 	case <-l.closed:
 		return nil, errClosed
 	}
-	delay, lost := l.net.fate(m.to, l.id())
+	delay, lost := l.net.fateAfter(link{m.to, l.id()}, waited)
 	if m.target.proc.crashed() {
 		return nil, errReset
 	}

@@ -17,7 +17,12 @@ type rpcLink struct {
 }
 
 func (l rpcLink) Call(ctx context.Context, to peer.ID, service, method string, in, out any) error {
-	err := l.guard(ctx, to, func(ctx context.Context) error { return l.Transport.Call(ctx, to, service, method, in, out) })
+	err := l.guard(ctx, to, func(ctx context.Context) error {
+		if l.frozen(to) {
+			return l.callDetached(ctx, to, service, method, in, out)
+		}
+		return l.Transport.Call(ctx, to, service, method, in, out)
+	})
 	if answer, proves := out.(*rpc.Reply[api.ChallengeAnswer]); proves && err == nil && l.proc.peer.fakesProofFailures.Load() {
 		answer.Value = api.ChallengeAnswer{Status: api.StatusPinned, Missing: in.(api.Challenge).Cid}
 	}
@@ -25,7 +30,18 @@ func (l rpcLink) Call(ctx context.Context, to peer.ID, service, method string, i
 }
 
 func (l rpcLink) Stream(ctx context.Context, to peer.ID, service, method string, in, out any) error {
-	return l.guard(ctx, to, func(ctx context.Context) error { return l.Transport.Stream(ctx, to, service, method, in, out) })
+	return l.guard(ctx, to, func(ctx context.Context) error {
+		// A fault may begin during an add. Other streams are short, or write nothing.
+		if method == "PutBlocks" || l.frozen(to) || l.net.shaped(link{l.proc.peer.ID, to}) {
+			return l.streamDetached(ctx, to, service, method, in, out)
+		}
+		return l.Transport.Stream(ctx, to, service, method, in, out)
+	})
+}
+
+func (l rpcLink) frozen(id peer.ID) bool {
+	target := l.net.find(id)
+	return target != nil && target.disks.frozen()
 }
 
 // guard aborts a call when the process at either end crashes.

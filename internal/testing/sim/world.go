@@ -57,6 +57,8 @@ func newWorld(t testing.TB, o Options) *world {
 	w.peers.Store(&[]*Peer{})
 	w.logger = w.newLogger()
 	w.rpc = &rpc.Memory{Link: w.net.fate}
+	w.swarm.BlockTime = w.blockTime
+	w.LinkZones(o.ZoneLink)
 	id, err := identity(0, "origin")
 	w.must(err)
 	w.Origin, err = startOrigin(w.nodes, w.swarm, id.ID)
@@ -141,6 +143,7 @@ func (w *world) addPeer() *Peer {
 	for _, disk := range settings.IPFSDisks {
 		w.must(atomicfile.MakeDir(p.fs, disk))
 	}
+	w.net.withWAN(func(n *wan) { n.zones[p.ID] = p.Zone() })
 	all := append(slices.Clone(w.Peers()), p)
 	w.peers.Store(&all)
 	return p
@@ -364,6 +367,7 @@ func (w *world) Heal() {
 	for _, p := range w.Peers() {
 		p.fault.Store(nil)
 		p.setFull(false)
+		p.ThawDisks()
 		p.Disk.Scrub()
 	}
 }

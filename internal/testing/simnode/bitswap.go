@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/boxo/exchange"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -87,7 +88,7 @@ func (b bitswap) deliver(ctx context.Context, r *request, c cid.Cid, out chan<- 
 		if block != nil {
 			break
 		}
-		if sent, err := other.remote.node.Serve(ctx, b.h.id, c); err == nil && matches(c, sent) {
+		if sent, err := other.remote.node.Serve(ctx, b.h.id, c); err == nil && matches(c, sent) && b.receive(ctx, other.remote.id, sent) {
 			block = traceability.Block{Block: sent, From: other.remote.id}
 		}
 	}
@@ -96,6 +97,15 @@ func (b bitswap) deliver(ctx context.Context, r *request, c cid.Cid, out chan<- 
 		out <- block
 	}
 	return block != nil
+}
+
+// receive waits for a block to arrive, and reports whether ctx has lasted.
+func (b bitswap) receive(ctx context.Context, from peer.ID, block blocks.Block) bool {
+	if b.h.swarm.BlockTime == nil {
+		return true
+	}
+	delay := b.h.swarm.BlockTime(from, b.h.id, len(block.RawData()))
+	return delay == 0 || backoff.Sleep(ctx, delay)
 }
 
 // matches hashes a received block, as bitswap does. A relay passes blocks on without verifying them.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -22,6 +23,9 @@ type Node interface {
 // Swarm is the network between IPFS nodes. A connection lasts until it is closed, its link is cut, or
 // one of its hosts leaves.
 type Swarm struct {
+	// BlockTime returns how long a block takes from one node to another. It may be nil.
+	BlockTime func(from, to peer.ID, bytes int) time.Duration
+
 	mu    sync.Mutex // also guards the hosts
 	hosts map[peer.ID]*Host
 	cuts  map[[2]peer.ID]bool
