@@ -341,6 +341,13 @@ func (m *promises) allStored() bool {
 	})
 }
 
+// markDenied records a deny rule. Removals that are still to come skip the trash, so an entry that a pin has
+// replaced need not return.
+func (m *promises) markDenied(item string) {
+	m.denied[item] = true
+	m.update(func(id claimID, c claim) bool { return id.item == item && c.replaced }, func(c *claim) { c.doubt = true })
+}
+
 // isDenied reports whether any of the blocks is denied.
 func (m *promises) isDenied(content []blocks.Block) bool {
 	for item := range m.denied {

@@ -163,7 +163,7 @@ func (r *run) discardUnlessKept(id claimID, c claim) {
 // adoptSettings reads what an import or a restore may have brought back beside claims.
 func (r *run) adoptSettings() {
 	for _, rule := range ask(r, func(ctx context.Context) ([]api.DenyRule, error) { return collect(r.reader("").DenyRules(ctx)) }) {
-		r.denied[r.pool.named(rule.Cid)] = true
+		r.markDenied(r.pool.named(rule.Cid))
 	}
 	for _, name := range r.Namespaces {
 		namespace := ask(r, func(ctx context.Context) (api.Namespace, error) { return r.reader("").Namespace(ctx, name) })

@@ -183,9 +183,7 @@ func (r *run) deny(s Step) {
 	r.insist(func(ctx context.Context) error {
 		return ignore(r.admin("").Deny(ctx, r.pool[s.Item].cid(), "reported"))
 	})
-	r.denied[s.Item] = true
-	// Removals that are still to come skip the trash.
-	r.update(func(id claimID, c claim) bool { return id.item == s.Item && c.replaced }, func(c *claim) { c.doubt = true })
+	r.markDenied(s.Item)
 	r.result.Reached[stepPrefix+s.Kind]++
 }
 
