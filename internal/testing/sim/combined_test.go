@@ -53,6 +53,8 @@ func reportPlan(t *testing.T, result model.Result) {
 		t.Logf("expected failure %s: %v\n%s", known, result.Failure, result.Plan)
 	case result.Failure != nil || t.Failed():
 		t.Errorf("%v\n%s\nTo replay it, name a file with these lines in SIM_PLAN:\n%s", result.Failure, strings.Join(result.Trace, "\n"), result.Plan)
+	case os.Getenv("SIM_TRACE") != "":
+		t.Logf("%s\n%s", strings.Join(result.Trace, "\n"), result.Plan)
 	}
 }
 
