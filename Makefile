@@ -68,7 +68,7 @@ race: ## the same with the race detector; packages without tests are not built
 e2e: build ## real processes, one package at a time: they share ports and cores
 	go test -tags e2e -count 1 -p 1 -parallel 5 -timeout 60m -v ./test/...
 
-deployment: build ## three public peers behind nginx, in network namespaces, until Ctrl-C; needs root
+deployment: build ## public peers at SITES behind nginx, in network namespaces, until Ctrl-C; needs root
 	BY_HAND=1 E2E_BIN=$(CURDIR)/bin go test -tags e2e -count 1 -timeout 0 -v -run '^TestDeploymentByHand$$' ./test/e2e
 
 compat: ## the Go clients of IPFS Cluster and of Kubo against three peers; they are separate modules

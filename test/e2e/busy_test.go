@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/exec"
@@ -17,13 +18,7 @@ import (
 // logs the number of leader changes and terms. It does not check them, because they depend on the
 // machine; on a fast enough one they are 0.
 func TestBusyPeers(t *testing.T) {
-	length := 3 * time.Second
-	if text := os.Getenv("BUSY"); text != "" {
-		var err error
-		if length, err = time.ParseDuration(text); err != nil {
-			t.Fatalf("BUSY: %v", err)
-		}
-	}
+	length := busyLength(t, 3*time.Second)
 	c := newCluster(t, 3, nil)
 	c.leader()
 	terms, changes := c.elections()
@@ -48,6 +43,16 @@ func TestBusyPeers(t *testing.T) {
 	t.Logf("%s of full load: %d new terms, %d times that a peer found a leader anew", length, termsAfter-terms, changesAfter-changes)
 	c.samePinset(time.Minute)
 	c.noPanic()
+}
+
+// busyLength returns the duration in $BUSY, if that is set.
+func busyLength(t testing.TB, fallback time.Duration) time.Duration {
+	t.Helper()
+	length, err := time.ParseDuration(cmp.Or(os.Getenv("BUSY"), fallback.String()))
+	if err != nil {
+		t.Fatalf("BUSY: %v", err)
+	}
+	return length
 }
 
 // elections returns the latest term and the leader changes summed over all peers.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -91,23 +90,4 @@ func checkCuts(t *testing.T, d *fixture.Deployment, p *fixture.Peer) {
 		d.Heal()
 		d.Bob.Run("curl", "-fsS", "http://"+p.IP+":9094/version")
 	}
-}
-
-// TestDeploymentByHand keeps a deployment running until it is interrupted.
-func TestDeploymentByHand(t *testing.T) {
-	if os.Getenv("BY_HAND") == "" {
-		t.Skip("run 'make deployment'")
-	}
-	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	begun := time.Now()
-	d := fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), ClusterUsers: true, Domains: true})
-	fmt.Printf("Caddy: %s\nDNS records: %s\n", d.Caddy.IP, d.ZoneFile())
-	for _, m := range []*fixture.Machine{d.Admin.Machine, d.Alice.Machine, d.Bob.Machine, d.Outside.Machine,
-		d.Peers[0].Machine, d.Peers[1].Machine, d.Peers[2].Machine, d.NewPeer("spare").Machine, d.Balancer, d.Caddy} {
-		fmt.Printf("shell on %s: %s\n", m.IP, m.Wrapper("bash"))
-	}
-	fmt.Printf("%+v\noutside Kubo: %s\nlogin: %s:%s\nready after %.1f s; end it with Ctrl-C or kill %d\n",
-		d.URL, d.Outside.Addr, fixture.AdminUser, fixture.AdminPassword, time.Since(begun).Seconds(), os.Getpid())
-	<-ctx.Done()
 }

@@ -113,8 +113,12 @@ func (p *testPeer) addBytes(ctx context.Context, content []byte, params api.AddP
 }
 
 func (p *testPeer) addFrom(ctx context.Context, content io.Reader, params api.AddParams) (api.Cid, error) {
+	return addThrough(ctx, p.rest, content, params)
+}
+
+func addThrough(ctx context.Context, rest *client.Client, content io.Reader, params api.AddParams) (api.Cid, error) {
 	var last api.Cid
-	err := p.rest.AddPaths(ctx, client.Files{Paths: []string{"-"}, Stdin: content}, params, func(out api.AddedOutput) error {
+	err := rest.AddPaths(ctx, client.Files{Paths: []string{"-"}, Stdin: content}, params, func(out api.AddedOutput) error {
 		if out.Cid.Defined() {
 			last = out.Cid
 		}

@@ -3,15 +3,19 @@
 package e2e
 
 import (
+	"cmp"
+	"context"
 	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 var (
@@ -27,39 +31,40 @@ var (
 // stream's, and the elections during all that.
 func BenchmarkSlowLinks(b *testing.B) {
 	paired(b, func(b *testing.B, program string) {
-		zones := newZones(b, 3, link{delay: *linkDelay, loss: 0.01, rate: 100e6 / 8, congestion: *linkCongestion})
-		c := newZonedCluster(b, program, zones, map[string]string{"CLUSTER_RAFT_HEARTBEAT_TIMEOUT": *linkHeartbeat})
-		tcp := zones[0].tcpRate(zones[1], *linkPhase)
+		d := fixture.Start(b, fixture.Options{Bin: filepath.Dir(cmp.Or(program, serviceBin)), Dir: workDir(b), Bare: true,
+			Sites: fixture.InZones(1, "a", "b", "c"), Link: fixture.Link{Delay: *linkDelay, Loss: 0.01, Rate: 100e6 / 8},
+			Env: []string{"CLUSTER_RAFT_HEARTBEAT_TIMEOUT=" + *linkHeartbeat}, Prepare: setCongestionControl})
+		tcp := float64(startStream(b, d.Peers[0].Machine, d.Peers[1].Machine, *linkPhase)()) / linkPhase.Seconds()
 		size := int64(tcp * linkPhase.Seconds())
-		before := c.term()
+		before := latestTerm(b, d)
 		b.ReportMetric(tcp/1e3, "tcp-kB/s")
-		b.ReportMetric(float64(medianPinTime(c.leader(), 51, 0))/float64(2**linkDelay), "pin-round-trips")
-		b.ReportMetric(addRate(c, size)/tcp, "add/tcp")
-		b.ReportMetric(repairRate(c, size)/tcp, "repair/tcp")
+		b.ReportMetric(float64(medianPinTime(b, d.Leader(), 51, 0))/float64(2**linkDelay), "pin-round-trips")
+		b.ReportMetric(addRate(b, d, size)/tcp, "add/tcp")
+		b.ReportMetric(repairRate(b, d, size)/tcp, "repair/tcp")
 
 		if pins := int(linkQuiet.Seconds()); pins > 0 {
-			medianPinTime(c.leader(), pins, time.Second)
+			medianPinTime(b, d.Leader(), pins, time.Second)
 		}
-		b.ReportMetric(float64(c.term()-before), "elections")
+		b.ReportMetric(float64(latestTerm(b, d)-before), "elections")
 		b.ReportMetric(0, "ns/op")
 	})
 }
 
 // medianPinTime pins the empty block under n names in turn.
-func medianPinTime(p *testPeer, n int, between time.Duration) time.Duration {
-	p.t.Helper()
+func medianPinTime(b *testing.B, p *fixture.Peer, n int, between time.Duration) time.Duration {
+	b.Helper()
 	empty, err := api.DecodeCid("bafkqaaa")
 	if err != nil {
-		p.t.Fatal(err)
+		b.Fatal(err)
 	}
 	times := make([]time.Duration, n)
 	for i := range times {
 		begun := time.Now()
-		if _, err := p.rest.Pin(p.t.Context(), empty, api.PinOptions{Name: fmt.Sprint(i)}); err != nil {
-			p.t.Log(err) // during an election, which is counted
+		if _, err := p.REST.Pin(b.Context(), empty, api.PinOptions{Name: fmt.Sprint(i)}); err != nil {
+			b.Log(err) // during an election, which is counted
 		}
 		times[i] = time.Since(begun)
-		pause(p.t.Context(), between-times[i])
+		pause(b.Context(), between-times[i])
 	}
 	slices.Sort(times)
 	return times[n/2]
@@ -76,31 +81,67 @@ func (p *testPeer) addRandom(seed byte, size int64, params api.AddParams) api.Ci
 }
 
 // addRate adds content at the leader and returns the bytes per second until every peer has it.
-func addRate(c *testCluster, size int64) float64 {
+func addRate(b *testing.B, d *fixture.Deployment, size int64) float64 {
 	params := api.NewAddParams()
-	params.ReplicationFactorMin, params.ReplicationFactorMax = len(c.peers), len(c.peers)
-	leader, begun := c.leader(), time.Now()
-	root := leader.addRandom(1, size, params)
-	for _, p := range c.peers {
-		waitStatus(c.t, p, root, api.StatusPinned)
+	params.ReplicationFactorMin, params.ReplicationFactorMax = len(d.Peers), len(d.Peers)
+	leader, begun := d.Leader(), time.Now()
+	root, err := addThrough(b.Context(), leader.REST, numberedNoise(1, size), params)
+	if err != nil {
+		b.Fatal(err)
 	}
+	awaitCopies(b, d, root, len(d.Peers))
 	return float64(size) / time.Since(begun).Seconds()
 }
 
 // repairRate returns the bytes per second at which a second peer copies a pin from the leader.
-func repairRate(c *testCluster, size int64) float64 {
+func repairRate(b *testing.B, d *fixture.Deployment, size int64) float64 {
 	params := api.NewAddParams()
 	params.Local, params.ReplicationFactorMin, params.ReplicationFactorMax = true, 1, 1
-	leader := c.leader()
-	root, begun := leader.addRandom(2, size, params), time.Now()
-	pin, err := leader.rest.Pin(c.t.Context(), root, api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2})
+	leader := d.Leader()
+	root, err := addThrough(b.Context(), leader.REST, numberedNoise(2, size), params)
+	begun := time.Now()
+	if err == nil {
+		_, err = leader.REST.Pin(b.Context(), root, api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2})
+	}
 	if err != nil {
-		c.t.Fatal(err)
+		b.Fatal(err)
 	}
-	for _, p := range c.peers {
-		if slices.Contains(pin.Pin.Allocations, p.id) {
-			waitStatus(c.t, p, root, api.StatusPinned)
-		}
-	}
+	awaitCopies(b, d, root, 2)
 	return float64(size) / time.Since(begun).Seconds()
+}
+
+// awaitCopies waits until n peers have pinned a root. It asks each directly, so that no link delays the answer.
+func awaitCopies(b *testing.B, d *fixture.Deployment, root api.Cid, n int) {
+	b.Helper()
+	eventually(b, 2*time.Minute, fmt.Sprint(n, " copies of ", root), func(ctx context.Context) error {
+		copies := 0
+		for _, p := range d.Peers {
+			if info, err := p.REST.Status(ctx, root, true); err == nil && info.PeerMap[p.ID.String()].Status == api.StatusPinned {
+				copies++
+			}
+		}
+		if copies < n {
+			return fmt.Errorf("it has %d", copies)
+		}
+		return nil
+	})
+}
+
+func setCongestionControl(_ *fixture.Deployment, p *fixture.Peer) {
+	if *linkCongestion != "" {
+		p.Shell("ip route change $(ip route show " + fixture.Subnet + ") congctl " + *linkCongestion)
+	}
+}
+
+// latestTerm returns the highest Raft term of any peer.
+func latestTerm(b *testing.B, d *fixture.Deployment) (term uint64) {
+	b.Helper()
+	for _, p := range d.Peers {
+		eventually(b, time.Minute, "the term of "+p.Name, func(ctx context.Context) error {
+			id, err := p.REST.ID(ctx)
+			term = max(term, id.Term)
+			return err
+		})
+	}
+	return term
 }
