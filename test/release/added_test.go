@@ -22,9 +22,54 @@ var extensible = []string{"api", "client", path.Base(module), "state/statepb"}
 
 func TestAddedNames(t *testing.T) {
 	dirs := releases(t)
-	before, now := exportedNames(importable(t, dirs[len(dirs)-1]+"/src")), exportedNames(importable(t, root))
+	packages := importable(t, root)
+	before, now := exportedNames(importable(t, dirs[len(dirs)-1]+"/src")), exportedNames(packages)
+	for _, name := range wiringFields(packages, before) {
+		delete(now, name)
+	}
 	for _, problem := range checkAdditions(before, now, matches(t, reviewedList, `(?m)^([^#\s]+)`)) {
 		t.Error(problem)
+	}
+}
+
+// configurations are the names of the released structs that may gain one field of an internal type.
+var configurations = []string{"Config", "Deps", "Options", "Budget"}
+
+// wiringFields returns the first new field of an internal type in each configuration.
+func wiringFields(packages map[string]*types.Package, before map[string]bool) (names []string) {
+	for importPath, p := range packages {
+		for _, name := range configurations {
+			object := p.Scope().Lookup(name)
+			if object == nil {
+				continue
+			}
+			fields, _ := object.Type().Underlying().(*types.Struct)
+			for i := 0; fields != nil && i < fields.NumFields(); i++ {
+				field := fields.Field(i)
+				full, of := strings.TrimPrefix(importPath, module+"/")+"."+name+"."+field.Name(), strings.TrimPrefix(field.Type().String(), "*")
+				if field.Exported() && !before[full] && strings.HasPrefix(of, module) && strings.Contains(of, "/internal/") {
+					names = append(names, full)
+					break
+				}
+			}
+		}
+	}
+	return names
+}
+
+func TestWiringFields(t *testing.T) {
+	p := types.NewPackage(module+"/state", "state")
+	internal := types.NewNamed(types.NewTypeName(0, types.NewPackage(module+"/internal/x", "x"), "T", nil), types.Typ[types.Int], nil)
+	fields := []*types.Var{types.NewField(0, p, "Public", types.Typ[types.Int], false)}
+	for _, name := range []string{"Released", "First", "Second"} {
+		fields = append(fields, types.NewField(0, p, name, internal, false))
+	}
+	for _, name := range []string{"Config", "Result"} {
+		p.Scope().Insert(types.NewTypeName(0, p, name, types.NewStruct(fields, nil)))
+	}
+	got := wiringFields(map[string]*types.Package{p.Path(): p}, map[string]bool{"state.Config.Released": true})
+	if !slices.Equal(got, []string{"state.Config.First"}) {
+		t.Errorf("got %q", got)
 	}
 }
 
