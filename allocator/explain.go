@@ -108,7 +108,7 @@ func (s *placement) reasonText(i int) string {
 func (s *placement) sharedWith(i int) string {
 	level := 0
 	for _, c := range s.chosen {
-		x, y := s.domains.at(i), s.domains.at(c.peer)
+		x, y := s.domains.At(i), s.domains.At(c.peer)
 		for n := range x {
 			if x[n] == y[n] {
 				level = max(level, n+1)
@@ -116,7 +116,7 @@ func (s *placement) sharedWith(i int) string {
 		}
 	}
 	for ; level > 0; level-- { // skip tags that the peer lacks
-		if tag := s.domains.tags[level-1]; s.all[i].Tags[tag] != "" {
+		if tag := s.domains.Tags[level-1]; s.all[i].Tags[tag] != "" {
 			return tag + " " + s.all[i].Tags[tag]
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/spread"
 )
 
 // Candidate is the allocator's view of one peer.
@@ -46,7 +46,7 @@ type Peers struct {
 	weights []float64       // 0 for an ineligible peer
 	fitsAll uint64          // size in bytes of the largest pin that every eligible peer accepts
 	hashes  []uint64        // hashes of the peer IDs
-	domains domains
+	domains *spread.Domains
 }
 
 // NewPeers prepares candidates for placement. Replicas are spread across the values of the first
@@ -110,58 +110,12 @@ func computeWeights(all []Candidate) []float64 {
 	return out
 }
 
-// domains assigns peers to nested failure domains, largest first (for example zone, then rack).
-type domains struct {
-	tags []string // one per level
-	of   []int32  // len(tags) domain IDs per peer; equal IDs imply equal outer domains
+func newDomains(all []Candidate, tags []string) *spread.Domains {
+	return spread.New(tags, len(all), func(i int) map[string]string { return all[i].Tags })
 }
 
-// at returns the domain IDs of peer i.
-func (d *domains) at(i int) []int32 { return d.of[i*len(d.tags) : (i+1)*len(d.tags)] }
-
-// newDomains groups peers by their tags. Peers without a tag form one domain, since they may share a rack.
-func newDomains(all []Candidate, tags []string) domains {
-	tags = tags[:min(len(tags), api.MaxSpreadBy)]
-	type domain struct {
-		within int32
-		value  string
-	}
-	numbers := map[domain]int32{}
-	out := domains{tags: tags, of: make([]int32, 0, len(tags)*len(all))}
-	for i := range all {
-		within := int32(-1)
-		for _, tag := range tags {
-			d := domain{within, all[i].Tags[tag]}
-			number, known := numbers[d]
-			if !known {
-				number = int32(len(numbers))
-				numbers[d] = number
-			}
-			out.of = append(out.of, number)
-			within = number
-		}
-	}
-	return out
-}
-
-// overlap scores the domains that two peers share; 0 means none. In a sum of overlaps, a larger
-// domain outweighs all smaller ones.
-func (d *domains) overlap(a, b int) (penalty uint64) {
-	x, y := d.at(a), d.at(b)
-	for level := range x {
-		if x[level] != y[level] {
-			break
-		}
-		penalty += 1 << (levelBits * (api.MaxSpreadBy - 1 - level))
-	}
-	return penalty
-}
-
-const (
-	levelBits = 15 // bits for counting replicas at each level
-	// violationPenalty exceeds any overlap. It is added for a peer that violates the pin's constraints.
-	violationPenalty = 1 << 62
-)
+// violationPenalty exceeds any overlap. It is added for a peer that violates the pin's constraints.
+const violationPenalty = 1 << 62
 
 // tagsMatch reports whether tags meet the TAG=VALUE constraints. If require lists several values
 // for a tag, any of them matches.

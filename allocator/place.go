@@ -7,6 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/spread"
 )
 
 // Request describes the pin to place.
@@ -99,7 +100,7 @@ func (p *Peers) place(r Request) (*placement, error) {
 type placement struct {
 	*Peers
 	Request
-	domains    domains
+	domains    *spread.Domains
 	weights    []float64 // 0 if the peer cannot get a new replica of this pin
 	violations []bool    // peers that violate the constraints; nil if there are no constraints
 	key        uint64
@@ -111,7 +112,7 @@ type placement struct {
 func newPlacement(p *Peers, r Request) *placement {
 	s := &placement{Peers: p, Request: r, domains: p.domains, weights: p.weightsFor(&r), key: contentKey(r.Cid),
 		chosen: make([]choice, 0, min(r.Max, len(p.all)))}
-	if len(r.SpreadBy) > 0 {
+	if len(r.SpreadBy) > 0 && (p.domains == nil || !slices.Equal(r.SpreadBy, p.domains.Tags)) {
 		s.domains = newDomains(p.all, r.SpreadBy)
 	}
 	if len(r.Require)+len(r.Avoid) > 0 {
@@ -188,10 +189,10 @@ func (s *placement) penalty(i int) (penalty uint64) {
 		penalty = violationPenalty
 	}
 	for _, c := range s.chosen {
-		penalty += s.domains.overlap(i, c.peer)
+		penalty += s.domains.Overlap(i, c.peer)
 	}
 	for _, sibling := range s.beside {
-		penalty += s.domains.overlap(i, sibling)
+		penalty += s.domains.Overlap(i, sibling)
 	}
 	return penalty
 }
@@ -216,6 +217,8 @@ func (s *placement) keepLive() {
 		return
 	}
 	dropExcess := len(s.SpreadBy)+len(s.Require)+len(s.Avoid) == 0 // with constraints, extra holders stay until the others are complete
+	// Restoring the cluster's spread must not replace a returning holder, or the peer of an MFS root.
+	keepOldest := len(s.SpreadBy) > 0 && s.domains == s.Peers.domains
 	for len(s.chosen) < s.Max && len(live) > 0 {
 		best := slices.MinFunc(live, func(a, b int) int {
 			switch {
@@ -228,6 +231,8 @@ func (s *placement) keepLive() {
 				return 1
 			case dropExcess && s.rank(a) != s.rank(b):
 				return s.rank(a) - s.rank(b)
+			case keepOldest && s.penalty(a) == s.penalty(b):
+				return 0
 			case s.penalty(a) < s.penalty(b) || s.penalty(a) == s.penalty(b) && s.outscores(a, b):
 				return -1
 			}

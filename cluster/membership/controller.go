@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/spread"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -40,6 +41,8 @@ type Config struct {
 	Recovered time.Time
 	// Voters is the maximum number of voters.
 	Voters int
+	// SpreadBy lists the tags across which voters are spread.
+	SpreadBy spread.Tags
 	// SettleTime is how long a learner must be up before promotion. LostTime is how long a voter must
 	// be down before it is replaced.
 	SettleTime, LostTime time.Duration

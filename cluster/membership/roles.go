@@ -22,7 +22,7 @@ func (c *Seats) Balance(ctx context.Context, led time.Time) {
 	if c.finishRemoval(ctx) {
 		return
 	}
-	policy := votePolicy{Wanted: c.cfg.Voters, SettleTime: c.cfg.SettleTime, LostTime: c.cfg.LostTime, MaxLag: maxVoterLag}
+	policy := votePolicy{Wanted: c.cfg.Voters, SettleTime: c.cfg.SettleTime, LostTime: c.cfg.LostTime, MaxLag: maxVoterLag, SpreadBy: c.cfg.SpreadBy}
 	change, ok := c.confirmedChange(ctx, c.memberStates(led), policy)
 	if !ok {
 		return
@@ -64,11 +64,15 @@ func (c *Seats) memberStates(led time.Time) []memberState {
 	roles := c.desiredRoles()
 	var out []memberState
 	for _, m := range c.deps.Raft.Members() {
-		s := memberState{ID: m.ID, Voter: m.Voter, Role: roles[m.ID], Self: m.ID == c.cfg.Self, Lag: unknownLag}
+		s := memberState{ID: m.ID, Voter: m.Voter, Role: roles[m.ID], Self: m.ID == c.cfg.Self, Lag: unknownLag, Silent: true}
 		if view, ok := c.deps.Peers.View(m.ID); ok {
 			s.Up, s.Down = view.State == api.PeerUp && view.Report.Applied > 0, view.State == api.PeerDown
+			s.Tags, s.Silent = view.Report.Tags, view.Report.Version == ""
 			s.For = max(0, min(now.Sub(view.Since), now.Sub(led)))
 			s.Lag = c.progress.lag(view.Report.Applied, now)
+			if view.Sick != nil && !s.Self { // its vote cannot be relied on, so it is replaced like one that is down
+				s.Up, s.Down, s.For = false, s.Role != api.RoleVoter, max(0, min(now.Sub(view.Sick.Since), now.Sub(led)))
+			}
 		}
 		s.Up = s.Up || s.Self
 		out = append(out, s)
@@ -173,6 +177,9 @@ func (c *Seats) checkUpToDate(id peer.ID, why string) error {
 	view, ok := c.deps.Peers.View(id)
 	if !ok || view.State != api.PeerUp {
 		return api.Errorf(api.CodeConflict, "%s is not up, and %s; start it first", id, why)
+	}
+	if view.Sick != nil {
+		return api.Errorf(api.CodeConflict, "%s is sick (%s); choose another peer, or wait until it has recovered", id, view.Sick.Detail)
 	}
 	c.progress.record(c.deps.State.Applied(), time.Now())
 	if c.progress.lag(view.Report.Applied, time.Now()) > maxVoterLag {

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/spread"
 )
 
 // memberState is the input to voter selection for one member.
@@ -21,6 +22,9 @@ type memberState struct {
 	Down  bool          // marked down by the failure detector
 	For   time.Duration // time in its current state
 	Lag   time.Duration // replication lag
+
+	Tags   map[string]string
+	Silent bool // it has not reported its tags
 }
 
 // votePolicy holds the limits for voter selection.
@@ -32,6 +36,8 @@ type votePolicy struct {
 	LostTime time.Duration
 	// MaxLag is the most that a learner may lag and be promoted.
 	MaxLag time.Duration
+	// SpreadBy lists the tags that define failure domains.
+	SpreadBy spread.Tags
 }
 
 // lost reports whether a member has been down for at least LostTime.
@@ -51,7 +57,7 @@ type voteChange struct {
 // the quorum but tolerates no more failures than three. Two voters are the exception, because every
 // write is then on two disks. A dead voter is demoted when a learner can replace it or when fewer
 // voters tolerate more failures: five with two dead tolerate none, three live ones tolerate one. A
-// healthy voter is replaced only at an operator's request.
+// healthy voter is replaced only at an operator's request, or to spread the voters better.
 func decideVote(members []memberState, policy votePolicy) (voteChange, bool) {
 	var voters, up int
 	for _, s := range members {
@@ -62,8 +68,8 @@ func decideVote(members []memberState, policy votePolicy) (voteChange, bool) {
 			}
 		}
 	}
-	target := targetVoters(members, policy, voters)
-	if !worthwhile(members, target, voters, up) {
+	target, spreads := targetVoters(members, policy, voters)
+	if !spreads && !worthwhile(members, target, voters, up) {
 		return voteChange{}, false
 	}
 	var promote, demote *memberState
@@ -102,37 +108,53 @@ func decideVote(members []memberState, policy votePolicy) (voteChange, bool) {
 // quorum returns the majority of n voters.
 func quorum(n int) int { return n/2 + 1 }
 
-// targetVoters returns the members that should vote.
-func targetVoters(members []memberState, policy votePolicy, voters int) []peer.ID {
-	var eligible []memberState
-	for _, s := range members {
+// targetVoters returns the members that should vote, and whether they are spread better than the voters.
+func targetVoters(members []memberState, policy votePolicy, voters int) (target []peer.ID, spreads bool) {
+	var eligible, live []int
+	uncertain := false // a voter may return at any moment, or its zone is unknown
+	for i, s := range members {
 		settled := s.For >= policy.SettleTime || voters < 3
 		switch {
 		case s.Role == api.RoleLearner && !s.Self:
 		case s.Voter && !policy.lost(s),
 			!s.Voter && s.Up && settled && s.Lag <= policy.MaxLag:
-			eligible = append(eligible, s)
+			eligible, uncertain = append(eligible, i), uncertain || !s.Up || s.Silent
+		}
+		if s.Voter && s.Up {
+			live = append(live, i)
 		}
 	}
-	slices.SortFunc(eligible, func(a, b memberState) int {
+	slices.SortFunc(eligible, func(i, j int) int {
+		a, b := &members[i], &members[j]
 		return cmp.Or(compareBool(b.Self, a.Self), compareBool(b.Role == api.RoleVoter, a.Role == api.RoleVoter),
 			compareBool(b.Voter, a.Voter), compareBool(b.Up, a.Up), cmp.Compare(a.Lag, b.Lag), strings.Compare(string(a.ID), string(b.ID)))
 	})
-	var out []peer.ID
-	for _, s := range eligible[:VotersAmong(len(eligible), policy.Wanted)] {
-		out = append(out, s.ID)
+	fixed := 0
+	for _, i := range eligible {
+		if s := &members[i]; s.Self || s.Role == api.RoleVoter || s.Voter && uncertain {
+			fixed++
+		}
 	}
-	return out
+	domains := spread.New(policy.SpreadBy, len(members), func(i int) map[string]string { return members[i].Tags })
+	chosen := domains.Voters(eligible, fixed, policy.Wanted)
+	for _, i := range chosen {
+		target = append(target, members[i].ID)
+	}
+	return target, !uncertain && fixed <= len(chosen) && spreadsBetter(domains, chosen, live, voters)
+}
+
+// spreadsBetter reports whether the quorum of target depends on fewer zones than that of the live voters, or else
+// is as large and shares fewer failure domains.
+func spreadsBetter(domains *spread.Domains, target, live []int, voters int) bool {
+	zones := domains.Zones()
+	if now, then := spread.Essential(zones, live, voters), spread.Essential(zones, target, len(target)); then != now {
+		return then < now && len(target) >= 3
+	}
+	return len(target) >= 3 && len(target) == len(live) && domains.TotalOverlap(target) < domains.TotalOverlap(live)
 }
 
 // VotersAmong returns how many of the live peers should vote: at most wanted, and odd if more than two.
-func VotersAmong(live, wanted int) int {
-	count := min(live, wanted)
-	if count%2 == 0 && count > 2 {
-		count--
-	}
-	return count
-}
+func VotersAmong(live, wanted int) int { return spread.VotersAmong(live, wanted) }
 
 // compareBool orders false before true.
 func compareBool(a, b bool) int {
@@ -181,7 +203,7 @@ func whyDemoted(s memberState) string {
 	case s.Role == api.RoleLearner:
 		return "an operator set its role to learner"
 	case s.Down:
-		return "it has been down for " + s.For.Round(time.Second).String()
+		return "it has been down or sick for " + s.For.Round(time.Second).String()
 	}
 	return "another voter replaces it, or the number of voters would be even"
 }

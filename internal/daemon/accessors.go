@@ -12,12 +12,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/adder"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
-	"github.com/holdfast-ipfs/holdfast/cluster/membership"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/spread"
 	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -111,7 +111,7 @@ func addrStrings(addrs []multiaddr.Multiaddr) []string {
 func (d *Daemon) WaitMembers(ctx context.Context, ids []peer.ID) error {
 	for {
 		changed := d.monitor.Changed()
-		if membersReady(d.monitor.View(), d.log.Members(), ids, d.opts.Config.Voters) {
+		if membersReady(d.monitor.View(), d.log.Members(), ids, d.opts.Config.Voters, d.opts.Config.SpreadBy) {
 			return nil
 		}
 		select {
@@ -123,18 +123,20 @@ func (d *Daemon) WaitMembers(ctx context.Context, ids []peer.ID) error {
 	}
 }
 
-func membersReady(view []api.PeerView, members []api.RaftMember, ids []peer.ID, wanted int) bool {
+func membersReady(view []api.PeerView, members []api.RaftMember, ids []peer.ID, wanted int, tags spread.Tags) bool {
 	voters := 0
 	for _, m := range members {
 		if m.Voter {
 			voters++
 		}
 	}
+	var peers []int
 	for _, id := range ids {
-		up := slices.ContainsFunc(view, func(v api.PeerView) bool { return v.Report.Peer == id && v.State == api.PeerUp })
-		if !up || !slices.ContainsFunc(members, func(m api.RaftMember) bool { return m.ID == id }) {
+		up := slices.IndexFunc(view, func(v api.PeerView) bool { return v.Report.Peer == id && v.State == api.PeerUp })
+		if peers = append(peers, up); up < 0 || !slices.ContainsFunc(members, func(m api.RaftMember) bool { return m.ID == id }) {
 			return false
 		}
 	}
-	return voters >= membership.VotersAmong(len(ids), wanted)
+	domains := spread.New(tags, len(view), func(i int) map[string]string { return view[i].Report.Tags })
+	return voters >= len(domains.Voters(peers, 0, wanted))
 }
