@@ -16,7 +16,8 @@ func checkCommand(p *program) *cli.Command {
 		Usage: "Give one verdict on the entire cluster, with reasons and remedies",
 		Description: "The contacted peer calls all others and answers within three seconds, also without a leader. The verdict is " +
 			"healthy, degraded, critical or unknown. It is followed by each problem with its remedy, and by what the cluster is doing. " +
-			"Failures that only tenants can fix, such as pins over quota, are listed apart and leave the cluster healthy.\n\n" +
+			"Failures that only tenants can fix, such as pins over quota, are listed apart and leave the cluster healthy. " +
+			"With several zones, it also says what the loss of each would do.\n\n" +
 			"Exit codes: 0 healthy; 1 unreachable; 2 not healthy, or the request was refused.",
 		Action: func(c *cli.Context) error {
 			verdict, err := p.cluster.CheckHealth(c.Context)
@@ -42,6 +43,7 @@ func writeVerdict(w io.Writer, verdict api.Verdict) {
 	for _, notice := range verdict.Notices {
 		writeProblem(w, "notice", notice)
 	}
+	writeZones(w, verdict.Zones)
 	if len(verdict.Activities) > 0 {
 		fmt.Fprintln(w, "\nIn progress:")
 	}
@@ -57,4 +59,23 @@ func writeProblem(w io.Writer, label string, problem api.HealthProblem) {
 	fmt.Fprintf(w, "\n%s: %s\n", show.Sentence(label), show.Sentence(problem.Summary))
 	fmt.Fprintf(w, "  Reason: %s\n", show.Sentence(problem.Message))
 	fmt.Fprintf(w, "  Remedy: %s\n", show.Sentence(problem.Remedy))
+}
+
+func writeZones(w io.Writer, zones []api.ZoneLoss) {
+	if len(zones) > 0 {
+		fmt.Fprintln(w, "\nIf a zone is lost:")
+	}
+	for _, zone := range zones {
+		writes, pins := "writes stop", "not counted yet"
+		if zone.WritesContinue {
+			writes = "writes continue"
+		}
+		if zone.UnreadablePins != nil {
+			pins = fmt.Sprint(*zone.UnreadablePins)
+		}
+		fmt.Fprintf(w, "  %s: %s; unreadable pins: %s\n", show.Sentence(zone.Zone), writes, pins)
+		if zone.Remedy != "" {
+			fmt.Fprintf(w, "    > %s\n", show.Sentence(zone.Remedy))
+		}
+	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/handover"
 	"github.com/holdfast-ipfs/holdfast/cluster/health"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/survival"
 	"github.com/holdfast-ipfs/holdfast/cluster/leading"
 	"github.com/holdfast-ipfs/holdfast/cluster/membership"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
@@ -313,7 +314,7 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 	c.Pins = deciding.NewPins(cfg.Self, decider, deps.Remote, c.Pinset)
 
 	seats := membership.NewSeats(
-		membership.Config{Self: cfg.Self, Name: cfg.Name, ClusterID: cfg.ClusterID, Version: cfg.Version.Version,
+		membership.Config{Self: cfg.Self, Name: cfg.Name, ClusterID: cfg.ClusterID, Version: cfg.Version.Version, SpreadBy: cfg.SpreadBy,
 			Recovered: cfg.Recovered, Voters: cfg.Voters, SettleTime: cfg.SettleTime, LostTime: cfg.LostTime, PeerTimeout: cfg.PeerTimeout},
 		membership.Deps{State: deps.State, Log: deps.Log, Raft: deps.Membership, Statuses: c.Statuses, Agreement: c.agreement,
 			Peers: others, Clock: clock, Wall: deps.Wall, Logger: deps.Logger})
@@ -326,7 +327,8 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 			RepairBytes: cfg.RepairBytes, RebalanceAbove: cfg.RebalanceAbove, Defaults: defaults, AuditRetention: cfg.AuditRetention},
 		leading.Deps{State: deps.State, Monitor: deps.Peers, Pins: decider, Seats: seats, Statuses: leaderStatuses{c.Statuses, decider},
 			Agreement: c.agreement, Peers: others, Clock: clock, Proofs: c.Prover, Wall: deps.Wall, Busy: decider.Busy, Logger: deps.Logger,
-			Watcher: c.Watcher(), Claims: decider, Log: deps.Log})
+			Watcher: c.Watcher(), Claims: decider, Log: deps.Log,
+			Voters: survival.Voters{Members: func() []api.RaftMember { return deps.Membership.Members() }, Wanted: cfg.Voters}})
 	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, agreement: c.agreement, deps: deps, operations: c.operations}
 	c.shards = &sharding.Leader{Defaults: defaults, State: deps.State, Agreement: c.agreement, Pins: decider, Ask: statusquery.Over(c.Statuses),
 		Watcher: c.Watcher(), Wall: deps.Wall, Logger: deps.Logger}

@@ -66,7 +66,7 @@ func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (_ api.PinR
 	if req.Reallocate {
 		result.Pin, err = c.viewOf(req.By.In(), result.Pin)
 	} else {
-		result.Warning = c.withSpreadWarning(result.Warning, result.Pin)
+		result.Warning = c.withSpreadWarning(c.withHoldersWarning(result.Warning, req.Options.UserAllocations, result.Pin), result.Pin)
 	}
 	return result, err
 }

@@ -16,6 +16,13 @@ func (c *Decider) requestFor(pin api.Pin) allocator.Request {
 	pin.Shard = pin.RootOnly()
 	req := c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations)
 	req.Siblings = siblings.Holders(c.deps.State, pin)
+	if len(pin.SpreadBy) > 0 { // a holder that was replaced during an outage has the blocks until its next GC
+		for _, former := range c.deps.State.Former(pin.Cid.Cid) {
+			if former.Reason == "" {
+				req.Affinity = append(req.Affinity, former.Peer)
+			}
+		}
+	}
 	switch {
 	case pin.IsShard() && pin.ShardSize > 0:
 		req.Bytes, req.More = pin.ShardSize, false

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/rebalance"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/repair"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/survival"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/factors"
@@ -131,6 +132,8 @@ type Deps struct {
 	Log    Log
 	// Watcher is the result of asking.Statuses.Watcher. If it is nil, the duties poll through Statuses.
 	Watcher *watch.Watcher
+	// Voters is set by package cluster. Without it, zones are not reported and the default spread is not restored.
+	Voters survival.Voters
 }
 
 // Duties is the background work of a peer while it is the leader.
@@ -143,6 +146,7 @@ type Duties struct {
 	rebalance *rebalance.Rebalancer
 	policy    *policy.Enforcer
 	expiry    *expiry.Expirer
+	survey    *survival.Survey
 }
 
 // New returns the duties of one peer. It starts nothing.
@@ -151,7 +155,7 @@ func New(cfg Config, deps Deps) *Duties {
 	if deps.Watcher == nil {
 		deps.Watcher = watcherOver(deps)
 	}
-	relocator := &relocate.Relocator{State: deps.State, Pins: deps.Pins, Ask: statusquery.Over(deps.Statuses), Wall: deps.Wall,
+	relocator := &relocate.Relocator{State: deps.State, SpreadBy: cfg.Defaults.SpreadBy, Pins: deps.Pins, Ask: statusquery.Over(deps.Statuses), Wall: deps.Wall,
 		Watcher: deps.Watcher, NoteSize: noteSize(deps.Statuses), LimitBytes: cfg.RepairBytes > 0}
 	return &Duties{
 		cfg: cfg, deps: deps,
@@ -164,6 +168,8 @@ func New(cfg Config, deps Deps) *Duties {
 			Peers: deps.Peers, Agreement: deps.Agreement, Relocator: relocator, Logger: deps.Logger},
 		policy: &policy.Enforcer{Defaults: cfg.Defaults, Factors: current, State: deps.State, Pins: deps.Pins,
 			Peers: deps.Peers, Agreement: deps.Agreement, Relocator: relocator, Logger: deps.Logger},
+		survey: &survival.Survey{Defaults: cfg.Defaults, Factors: current, Voters: deps.Voters, State: deps.State, Pins: deps.Pins,
+			Peers: deps.Peers, Statuses: deps.Statuses, Relocator: relocator},
 		expiry: &expiry.Expirer{State: deps.State, Agreement: deps.Agreement, Clock: deps.Clock, Logger: deps.Logger,
 			Claims: cmp.Or[Claims](deps.Claims, plainPins{&deps}), AuditRetention: cfg.AuditRetention},
 	}
@@ -207,6 +213,7 @@ func (c *Duties) Lead(ctx context.Context) {
 		worker.Nested(c.expiry.Run),
 		worker.Loop("stuck-pins", c.repair.WatchStuck),
 		worker.Loop("last-copies", c.repair.WatchLastCopies),
+		worker.Loop("zones", c.survey.Run),
 		worker.Nested(c.move),
 	}
 	if d := &c.deps; d.Claims != nil {
@@ -236,7 +243,8 @@ func (c *Duties) Mover() *mover.Mover {
 	constraints, defaults := c.policy.Sources()
 	return mover.New(mover.Budget{Pins: c.cfg.RepairRate, Bytes: c.cfg.RepairBytes, Busy: c.deps.Busy}, c.deps.Logger,
 		named{replicas, "repair"}, named{unproven, "repair-unproven"}, named{c.drain.Source(), "drain"}, named{excess, "excess-copies"},
-		named{constraints, "constraints"}, named{defaults, "policy"}, named{c.rebalance.Source(), "rebalance"})
+		named{constraints, "constraints"}, named{defaults, "policy"}, named{c.rebalance.Source(), "rebalance"},
+		named{c.policy.SpreadSource(c.survey.Misplaced), "spread"})
 }
 
 // named is a source of moves with the name of its worker.

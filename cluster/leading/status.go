@@ -97,6 +97,7 @@ func (c *Duties) Repair() (api.Repair, error) {
 	if err != nil {
 		return api.Repair{}, err
 	}
+	out.Zones = c.survey.Zones()
 	size := c.deps.Pins.MeanSize()
 	repairs, drains := c.Repairs(), c.Drains()
 	unproven, unprovenNotes := c.repair.UnprovenStatus()
@@ -154,7 +155,7 @@ func sourceOf(reason api.RepairReason, totals *mover.Totals, left *uint64, size 
 // Conditions returns the alerts that this peer raises as leader.
 func (c *Duties) Conditions() []api.Condition {
 	return slices.Concat(c.policy.Conditions(), c.repair.ShortageConditions(), c.maintenanceConditions(),
-		c.repair.StuckConditions(), c.repair.LastCopyConditions())
+		c.repair.StuckConditions(), c.repair.LastCopyConditions(), c.survey.Conditions())
 }
 
 // listOf returns a list of one message, or nil if the message is empty.

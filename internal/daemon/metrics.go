@@ -67,6 +67,7 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 		Webhooks:   new(telemetry.Webhooks(d.webhooks.Stats())),
 		ReadCache:  new(telemetry.ReadCache(d.readCache.Stats())),
 	}
+	out.Moves.Zones = d.overview.OwnZones(context.Background())
 	out.Tracker.TenantPins = d.tenantFaults.Tenants(out.Tracker.Pins)
 	for _, alert := range d.cluster.Alerts() {
 		if alert.Peer == d.ID() && alert.Tenant {

@@ -16,7 +16,8 @@ import (
 func (d *Daemon) drainWarnings() drainwarning.Checker {
 	return drainwarning.Checker{Self: d.ID(), Node: d.node, GetPin: d.state.Get, Remote: d.remote.DrainWarnings,
 		Uploads: func(q api.UploadQuery) []api.Upload { return d.uploads.Local(q) },
-		View:    func() []api.PeerView { return d.monitor.View() }}
+		View:    func() []api.PeerView { return d.monitor.View() },
+		Members: d.state.Members, Minimum: func() int { return d.settings.Combined().Config.ReplicationMin }}
 }
 
 func (d *Daemon) removalOperations() []operation.Binding {

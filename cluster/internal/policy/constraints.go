@@ -91,9 +91,14 @@ func (s *constraintSource) handles(pin api.Pin) bool {
 	if form := layout.Of(pin); form.PlacedByPolicy() || !form.Constrained() {
 		return form.Constrained()
 	}
-	return !s.Peers.Suspected(pin.Cid, pin.Allocations) && !slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool {
-		view, known := s.Peers.View(id)
-		return !known || view.State != api.PeerUp || s.Peers.Draining(id)
+	return s.holdersStay(pin)
+}
+
+// holdersStay reports whether neither repair nor a drain has a reason to replace a holder of the pin.
+func (e *Enforcer) holdersStay(pin api.Pin) bool {
+	return !e.Peers.Suspected(pin.Cid, pin.Allocations) && !slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool {
+		view, known := e.Peers.View(id)
+		return !known || view.State != api.PeerUp || e.Peers.Draining(id)
 	})
 }
 

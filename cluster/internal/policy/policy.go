@@ -208,6 +208,9 @@ func (pv *preview) add(pin api.Pin, adapted adaptation, consider func(api.Pin) (
 		after = pv.members
 	} else {
 		if !next.Places() {
+			if fewer, err := consider(next); err == nil { // as in the real run, excess copies go first
+				next.Allocations = relocate.Without(before, fewer.Dropped)
+			}
 			next.SpreadBy = pv.order.SpreadBy
 		}
 		decision, err := consider(next)

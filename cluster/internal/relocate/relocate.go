@@ -29,6 +29,7 @@ type Pins interface {
 // Relocator holds the dependencies that all kinds of move share.
 type Relocator struct {
 	State      *state.Pinset
+	SpreadBy   []string // the cluster's default
 	Pins       Pins
 	Ask        statusquery.Asker
 	Watcher    *watch.Watcher

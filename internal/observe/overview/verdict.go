@@ -46,11 +46,11 @@ func (s *snapshot) verdict(found probes) api.Verdict {
 	})
 	if len(problems) == 0 {
 		return api.Verdict{Status: api.HealthHealthy, Problems: []api.HealthProblem{}, Activities: s.activities(found), TenantProblems: s.tenantProblems(found),
-			Notices: s.notices(),
+			Notices: s.notices(), Zones: s.zones(),
 			Summary: fmt.Sprintf("The cluster is healthy: %s up, with %s.", count(uint64(len(s.Peers)), "peer is", "peers are"), count(s.Pins, "pin", "pins"))}
 	}
 	return api.Verdict{Status: problems[0].Status, Summary: summarize(problems), Problems: problems, Activities: s.activities(found),
-		TenantProblems: s.tenantProblems(found), Notices: s.notices()}
+		TenantProblems: s.tenantProblems(found), Notices: s.notices(), Zones: s.zones()}
 }
 
 // summarize returns a sentence that names the worst problem and counts the others.

@@ -28,7 +28,7 @@ func full() Snapshot {
 		Served:  func(each func(string, string, uint64)) { each("acme", "link", 7) },
 		Workers: []api.Worker{{Name: "backups", State: api.WorkerFailing, LastSuccess: time.Unix(5, 0)}},
 		Tracker: &Tracker{TenantPins: map[api.TrackerStatus]uint64{api.StatusPinError: 0}, Pins: map[api.TrackerStatus]uint64{api.StatusPinned: 3}, Failed: map[api.PinReason]uint64{api.ReasonDiskFull: 2, api.ReasonInternal: 1}, ScrubProgress: 0.5, ScrubEnded: time.Unix(7, 0)},
-		Node:    &Node{Disks: []api.Disk{{Path: "/mnt/a", State: api.DiskOK}}, RepoBytes: &size, FreeBytes: &size, Announcing: &Announcing{Waiting: 4, Late: time.Minute}}, Repair: &Repair{}, Drain: &Drain{}, Moves: &Moves{Reasons: []Reason{{Name: "lost"}}}, Alerts: []string{"gc", "damage", "gc"}, Notices: []string{"settings_differ", "settings_differ"}, TenantAlerts: []string{"stuck"}}
+		Node:    &Node{Disks: []api.Disk{{Path: "/mnt/a", State: api.DiskOK}}, RepoBytes: &size, FreeBytes: &size, Announcing: &Announcing{Waiting: 4, Late: time.Minute}}, Repair: &Repair{}, Drain: &Drain{}, Moves: &Moves{Zones: []api.ZoneLoss{{Zone: "zone=a", UnreadablePins: &size}}, Reasons: []Reason{{Name: "lost"}}}, Alerts: []string{"gc", "damage", "gc"}, Notices: []string{"settings_differ", "settings_differ"}, TenantAlerts: []string{"stuck"}}
 }
 
 // used returns Metrics in which every event has occurred.

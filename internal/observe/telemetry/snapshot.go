@@ -127,6 +127,7 @@ type Moves struct {
 	ToBalance      uint64 // bytes that the rebalance still has to move; 0 except on the leader
 	ApplyingPolicy bool   // new defaults are being applied to existing pins
 	Reasons        []Reason
+	Zones          []api.ZoneLoss // nil except on the leader
 }
 
 // Reason counts the pins and bytes that this peer, as leader, reallocated for the reason Name.

@@ -37,11 +37,23 @@ type Checker struct {
 	Remote  func(context.Context, peer.ID) ([]string, error) // calls DrainWarnings on another peer
 	Uploads func(api.UploadQuery) []api.Upload               // those on this peer
 	View    func() []api.PeerView
+	Members func() ([]api.Member, error)
+	Minimum func() int // the default minimum of replicas
 }
 
 // Of returns the warnings for draining or removing the given peer. If it cannot be asked, a warning says so.
 func (c Checker) Of(ctx context.Context, id peer.ID) []string {
-	return append(c.ask(ctx, id), c.backupWarnings(id)...)
+	return slices.Concat(c.ask(ctx, id), c.backupWarnings(id), c.minimumWarnings(id))
+}
+
+func (c Checker) minimumWarnings(id peer.ID) []string {
+	members, err := c.Members()
+	left := len(slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.ID == id || m.Draining }))
+	if minimum := c.Minimum(); err == nil && left < minimum {
+		return []string{fmt.Sprintf("replication.min is %d, but the number of other peers is %d, so adds and pins with the default replication "+
+			"will be refused; add a peer, or lower it with 'cluster-ctl config set'", minimum, left)}
+	}
+	return nil
 }
 
 // backupWarnings goes by the peers' last reports, so it also covers a peer that is down.

@@ -45,6 +45,7 @@ func TestWarnings(t *testing.T) {
 		"unreachable":   {of: "lost", view: []api.PeerView{backsUp("lost", api.PeerDown)}, want: []string{"could not be checked", "backups"}},
 	} {
 		checker := Checker{Self: "self", Node: test.node,
+			Members: func() ([]api.Member, error) { return []api.Member{{ID: "a"}, {ID: "b"}}, nil }, Minimum: func() int { return 1 },
 			GetPin: func(cid.Cid) (api.Pin, bool, error) {
 				return api.Pin{PinOptions: api.PinOptions{Mode: api.ModeRecursive}}, test.pinned, nil
 			},

@@ -20,7 +20,7 @@ var common = []string{"internal/operation", "internal/shard/defaultcode", "inter
 	"internal/storage/gcwatch", "internal/pinset/managed",
 	"internal/pinset/filename",
 	"internal/content/sourcegateway", "internal/parse/retryafter",
-	"internal/replica/factors",
+	"internal/replica/factors", "internal/replica/spread",
 }
 
 // with returns base and more as a new list.
@@ -63,6 +63,7 @@ var layers = []layer{
 	{pkg: "internal/shard/defaultcode", why: whySupport},
 	{pkg: "internal/shard/siblings", why: whySupport},
 	{pkg: "internal/replica/affinity", why: whySupport},
+	{pkg: "internal/replica/spread", why: "placement is pure"},
 	{pkg: "allocator", why: "placement is pure"},
 	{pkg: "config", may: []string{"internal/parse/listenaddr", "internal/parse/textfile"}, why: "settings are plain values"},
 
@@ -106,6 +107,7 @@ var layers = []layer{
 	{pkg: "cluster/internal/policy", may: with(mover, "cluster/internal/claims", "cluster/internal/sharding"), why: whyUseCase},
 	{pkg: "cluster/internal/rebalance", may: mover, why: whyUseCase},
 	{pkg: "cluster/internal/repair", may: with(mover, "internal/replica/tenantfault"), why: whyUseCase},
+	{pkg: "cluster/internal/survival", may: mover, why: whyUseCase},
 	{pkg: "cluster/leading", may: with(mover, "cluster/internal", "internal/replica/tenantfault"), why: whyUseCase},
 	{pkg: "cluster/proving", may: with(useCase, "internal/replica/proof", "internal/shard/stripe"), why: whyUseCase},
 
@@ -272,7 +274,7 @@ var confinements = []confinement{
 }
 
 // pure packages take the time, randomness and data as arguments.
-var pure = []string{"state", "allocator", "internal/replica/copies"}
+var pure = []string{"state", "allocator", "internal/replica/copies", "internal/replica/spread"}
 
 // impureImports are the standard packages, with their subpackages, that a pure package must not import.
 var impureImports = []string{"os", "net", "math/rand", "crypto/rand", "log", "os/exec", "syscall"}

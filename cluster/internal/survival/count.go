@@ -1,0 +1,166 @@
+package survival
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/allocator"
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
+)
+
+const (
+	unfinished = api.StatusPinQueued | api.StatusPinning | api.StatusPinError | api.StatusUnexpectedlyUnpinned
+	// maxUnfinished limits the unfinished replicas of all peers that a count holds in memory, to about 100 MB.
+	maxUnfinished = 1 << 20
+	listTimeout   = 10 * time.Second
+)
+
+// count is the result of one scan of the pinset.
+type count struct {
+	topology   string
+	began      time.Time // by the wall clock
+	unreadable []pinSet  // by zone
+	avoidable  pinSet    // unreadable without some zone, although a better spread exists
+	misplaced  bool      // some pin can be spread better
+	unlisted   []peer.ID // they are up, but did not list all the pins that they lack
+	took       time.Duration
+}
+
+// pinSet counts pins, each once with all its shards.
+type pinSet struct {
+	pins    uint64
+	first   api.Cid
+	layouts owner.Set
+}
+
+func (p *pinSet) add(root api.Pin) {
+	if p.pins == 0 {
+		p.first, p.layouts = root.Cid, owner.Set{}
+	}
+	if p.layouts.Add(root) {
+		p.pins++
+	}
+}
+
+// scan is the working state of a count.
+type scan struct {
+	*Survey
+	count
+	members *members
+	doubts  []api.Doubt
+	lacks   []map[api.Cid]bool // by member; nil if it is down or unlisted
+}
+
+// countPins asks the peers that are up for their unfinished pins, and takes their other pins as complete.
+func (s *Survey) countPins(ctx context.Context, m *members) (*count, error) {
+	c := &scan{Survey: s, members: m, doubts: s.Peers.Doubts(), lacks: make([]map[api.Cid]bool, len(m.all)),
+		count: count{topology: m.topology(), began: s.Relocator.Wall().UTC(), unreadable: make([]pinSet, len(m.zones))}}
+	var lists sync.WaitGroup
+	for _, i := range m.up {
+		lists.Go(func() { c.lacks[i] = s.unfinishedAt(ctx, m.all[i].ID, maxUnfinished/len(m.up)) })
+	}
+	lists.Wait()
+	for _, i := range m.up {
+		if c.lacks[i] == nil {
+			c.unlisted = append(c.unlisted, m.all[i].ID)
+		}
+	}
+	start := time.Now()
+	for page, err := range s.Relocator.SlowPages(ctx, api.PinFilter{}) {
+		if err != nil {
+			return nil, err
+		}
+		consider := s.Pins.Consider()
+		for _, pin := range page {
+			c.add(pin, consider)
+		}
+	}
+	c.took = time.Since(start)
+	return new(c.count), ctx.Err()
+}
+
+// unfinishedAt returns the pins that a peer lacks, or nil if it cannot list them or they exceed limit.
+func (s *Survey) unfinishedAt(ctx context.Context, id peer.ID, limit int) map[api.Cid]bool {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	lacks := map[api.Cid]bool{}
+	for _, query := range []api.StatusQuery{packloss.Probe(), {Filter: unfinished, Holdings: true, SignedOnce: true}} {
+		for info, err := range s.Statuses.StatusesAt(ctx, id, query) {
+			if err != nil || len(lacks) == limit {
+				return nil
+			}
+			lacks[info.Cid] = true
+		}
+	}
+	if ctx.Err() != nil {
+		return nil
+	}
+	return lacks
+}
+
+func (c *scan) add(pin api.Pin, consider func(api.Pin) (allocator.Decision, error)) {
+	form := layout.Of(pin)
+	if form.Coded() && !form.FirstOfStripe() {
+		return
+	}
+	var sources [][]int // the holders of the pin, or of each shard of its stripe
+	now := form.OfStripe(c.State, func(part api.Pin) bool {
+		complete, possible := c.holders(part)
+		sources = append(sources, complete)
+		return possible
+	})
+	decision, misplaced := c.Relocator.BetterSpread(pin, consider)
+	c.misplaced = c.misplaced || misplaced && (now.Readable() || len(decision.Added) == 0)
+	if !now.Readable() {
+		return
+	}
+	avoidable := misplaced
+	for z, zone := range c.members.zones {
+		left := 0
+		for _, holders := range sources {
+			left += min(1, zone.Outside(holders))
+		}
+		if left >= now.Needed {
+			continue
+		}
+		root := owner.Of(c.State, pin)
+		if whole := layout.Of(root); form.IsPart() && !(whole.Contains(pin) && whole.DependsOnShards()) {
+			return // no read needs this shard
+		}
+		c.unreadable[z].add(root)
+		if avoidable {
+			c.avoidable.add(root)
+			avoidable = false
+		}
+	}
+}
+
+// holders returns the members that are up and have all of a pin, and whether any that is not down may have it.
+func (c *scan) holders(pin api.Pin) (complete []int, possible bool) {
+	m, candidates := c.members, c.members.up
+	if !pin.IsEverywhere() {
+		candidates = nil
+		for n, id := range pin.Allocations {
+			// A holder that a move has just added may not list the pin yet.
+			if i, member := m.at[id]; member && (n < pin.ReplicationFactorMax || pin.Revision <= m.looked(i)) {
+				candidates = append(candidates, i)
+			}
+		}
+	}
+	for _, i := range candidates {
+		id := m.all[i].ID
+		doubted := slices.ContainsFunc(c.doubts, func(d api.Doubt) bool { return d.Cid == pin.Cid && d.Peer == id })
+		if c.lacks[i] != nil && !c.lacks[i][pin.Cid] && !doubted {
+			complete = append(complete, i)
+		}
+		possible = possible || slices.Contains(c.unlisted, id) || slices.Contains(m.doubtful, i)
+	}
+	return complete, possible || len(complete) > 0
+}

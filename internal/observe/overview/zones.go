@@ -1,0 +1,28 @@
+package overview
+
+import (
+	"context"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// zones returns the leader's report on the loss of each zone, if it has answered.
+func (s *snapshot) zones() []api.ZoneLoss {
+	if s.Repair == nil {
+		return nil
+	}
+	return s.Repair.Zones
+}
+
+// OwnZones returns the report on the loss of each zone if this peer is the leader.
+func (s *Service) OwnZones(ctx context.Context) []api.ZoneLoss {
+	if leader, known := s.deps.Raft.Leader(); !known || leader != s.deps.Self {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	if repair := s.repair.get(ctx); repair != nil && repair.Leader == s.deps.Self {
+		return repair.Zones
+	}
+	return nil
+}
