@@ -44,6 +44,11 @@ func (t *pacedTransport) AppendEntries(id raft.ServerID, target raft.ServerAddre
 	err := t.closableTransport.AppendEntries(id, target, args, resp)
 	succeeded := err == nil && resp.Success
 	t.pacer.record(id, args, succeeded, succeeded && resp.NoRetryBackoff)
+	if err == nil {
+		t.pacer.recordResponse(id)
+	} else if !heartbeat {
+		t.pacer.holdFailure(id, args.Term, appendHold)
+	}
 	if succeeded && !heartbeat {
 		t.pacer.holdEntries(id, args)
 	}

@@ -55,6 +55,7 @@ type lane struct {
 	demanded  time.Time     // due is ignored until then
 	suspended time.Time     // nothing is held until then
 	changed   chan struct{} // closed by wake; nil without waiters
+	responded chan struct{} // closed by releaseFailure; likewise
 }
 
 func (l *lane) wake() {
@@ -99,6 +100,7 @@ func (p *pacer) reset() {
 	defer p.mu.Unlock()
 	for _, l := range p.lanes {
 		l.term = 0
+		l.releaseFailure()
 		l.wake()
 	}
 	clear(p.lanes)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -62,6 +63,9 @@ type Config struct {
 	SwarmListen []string
 	// Announce lists the addresses to advertise. The default is the listen addresses.
 	Announce []string
+	// ClusterAnnounce lists the peer's announced addresses in the cluster swarm. Without Announce, the
+	// node also advertises its own ports at their hosts.
+	ClusterAnnounce mesh.Announced
 	// Public joins the public IPFS network: DHT, bootstrap peers, relays and port mapping. A node that
 	// is neither Public nor Private makes and accepts connections only with the nodes in Admit and
 	// Bootstrap and those passed to Node.Peer.

@@ -2,8 +2,8 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"testing"
-	"time"
 
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -14,35 +14,32 @@ import (
 	"github.com/multiformats/go-multiaddr"
 )
 
-func TestOnlyDialsToMembersPassTheRateLimit(t *testing.T) {
-	addrs := func(text string) []multiaddr.Multiaddr { return []multiaddr.Multiaddr{multiaddr.StringCast(text)} }
+func TestOnlyMembersPassTheLimitsPerAddress(t *testing.T) {
 	// This manager does not run, and the test only asks for permission, so nothing is dialled.
 	peers := newPeerManager(Config{}, nil, "self")
-	peers.setMembers([]peer.AddrInfo{{ID: "four", Addrs: addrs("/ip4/192.0.2.1/tcp/4001")}, {ID: "six", Addrs: addrs("/ip6/2001:db8::1/tcp/4001")},
-		{ID: "named", Addrs: addrs("/dns4/member.invalid/tcp/4001")}, {ID: "relayed", Addrs: addrs("/ip4/192.0.2.5/tcp/4001/p2p-circuit")}})
-	h := hostOf(t, peers)
-	h.Peerstore().AddAddrs("named", addrs("/ip4/192.0.2.2/tcp/4001"), time.Hour)
-	h.Peerstore().AddAddrs("four", addrs("/ip4/192.0.2.3/tcp/4001"), time.Hour)
-	const attempts, burst = 100, 16
-	admitted := func(dir network.Direction, addr string) (n int) {
-		for range attempts {
-			if scope, err := h.Network().ResourceManager().OpenConnection(dir, true, multiaddr.StringCast(addr)); err == nil {
-				scope.Done()
-				n++
+	var members, others []peer.AddrInfo
+	for i := range 24 {
+		members = append(members, peer.AddrInfo{ID: peer.ID(fmt.Sprint("member", i))})
+		others = append(others, peer.AddrInfo{ID: peer.ID(fmt.Sprint("other", i))})
+	}
+	peers.setMembers(members)
+	for _, dir := range []network.Direction{network.DirInbound, network.DirOutbound} {
+		for addr, limit := range map[string]int{"/ip4/192.0.2.1/tcp/%d": 8, "/ip6/2001:db8::%d/udp/4001/quic-v1": 16} {
+			resources := hostOf(t, peers).Network().ResourceManager()
+			admitted := func(nodes []peer.AddrInfo) (n int) {
+				for i, node := range nodes {
+					scope, err := resources.OpenConnection(dir, false, multiaddr.StringCast(fmt.Sprintf(addr, i+1)))
+					if err == nil && scope.SetPeer(node.ID) == nil {
+						n++
+					} else if err == nil {
+						scope.Done()
+					}
+				}
+				return n
 			}
-		}
-		return n
-	}
-	for _, member := range []string{"/ip4/192.0.2.1/udp/4001/quic-v1", "/ip6/2001:db8::1/tcp/4001", "/ip4/192.0.2.2/tcp/4001"} {
-		if out, in := admitted(network.DirOutbound, member), admitted(network.DirInbound, member); out != attempts || in < burst || in > 2*burst {
-			t.Errorf("%s: %d dials and then %d inbound connections were admitted", member, out, in)
-		}
-	}
-	peers.setMembers([]peer.AddrInfo{peers.memberSet()["four"], peers.memberSet()["relayed"]})
-	for name, other := range map[string]string{"a former member": "/ip4/192.0.2.2/tcp/4001", "an address that the member did not announce": "/ip4/192.0.2.3/tcp/4001",
-		"a non-member": "/ip4/192.0.2.4/tcp/4001", "a relay": "/ip4/192.0.2.5/tcp/4001"} {
-		if out := admitted(network.DirOutbound, other); out > 2*burst {
-			t.Errorf("%d dials to %s were admitted", out, name)
+			if m, o := admitted(members), admitted(others); m != len(members) || o < limit/2 || o > limit {
+				t.Errorf("%s, %s: %d members and %d others were admitted", addr, dir, m, o)
+			}
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/muxer"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
 )
 
 // membersOnly reports whether the swarm accepts only known peers, because it is neither public nor
@@ -44,14 +45,13 @@ func errNotAdmitted(id peer.ID) error {
 		"it connects only to the cluster's nodes and to those in ipfs.admit", id)
 }
 
-// buildHost builds Kubo's libp2p host with the connection gater, memberDials and a stream muxer that
+// buildHost builds Kubo's libp2p host with the connection gater, meshOption and a stream muxer that
 // tolerates busy peers.
 func (p *peerManager) buildHost(id peer.ID, ps peerstore.Peerstore, options ...libp2p.Option) (host.Host, error) {
 	options = append(options, func(c *libp2p.Config) error {
 		c.Muxers = []upgrader.StreamMuxer{{ID: muxer.ID, Muxer: muxer.New()}}
-		c.ResourceManager = memberDials{ResourceManager: c.ResourceManager, members: p.memberSet, book: ps}
 		return nil
-	})
+	}, p.meshOption, swarm.TimelessCertificates)
 	if p.config.membersOnly() {
 		options = append(options, func(c *libp2p.Config) error {
 			c.ConnectionGater = &connGater{ConnectionGater: c.ConnectionGater, admits: p.admits}

@@ -28,6 +28,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
@@ -110,6 +111,7 @@ type openNode struct {
 	missingRoot     *missingRoot // nil if the MFS root was present
 	bitswap         nodeseam.Bitswap
 	bitswapPeers    *bitswapPeers
+	mesh            *mesh.Mesh                                   // nil in the simulation
 	remind          func(context.Context, ...blocks.Block) error // offers blocks to the nodes that want them; nil without a bitswap server
 	sections        map[string]json.RawMessage                   // overridden sections of Kubo's config
 }
@@ -281,6 +283,7 @@ func (n *Node) attachNetwork(o *openNode) {
 		n.attachSeams(o)
 		return
 	}
+	o.mesh = mesh.New(mesh.Config{Host: o.core.PeerHost, Member: n.peers.isMember, Interfaces: &n.peers.interfaces})
 	o.bitswap, o.bitswapPeers = o.core.Bitswap, newBitswapPeers(o.core.PeerHost.Network(), o.core.Bitswap.Client)
 	if server := o.core.Bitswap.Server; server != nil {
 		o.remind = server.NotifyNewBlocks

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
@@ -42,6 +43,7 @@ type peerManager struct {
 	originDials  *semaphore.Weighted // see maxOriginDials
 	dialing      sync.Map            // the origins being dialled
 	introduced   introductions
+	interfaces   mesh.Interfaces
 	unannounced  announce.Backlog
 	innerLimiter announce.InnerLimiter
 	reach        announce.Reach     // only run uses it
@@ -61,7 +63,7 @@ func newPeerManager(c Config, logger *slog.Logger, self peer.ID) *peerManager {
 
 // Peer replaces the set of the cluster's nodes. The node stays connected to up to six of them, and
 // connects to the others on demand. A node that is neither Public nor Private disconnects from
-// peers that are no longer admitted. Of two neighbours only the one with the lower ID dials, because
+// peers that are no longer admitted. Of two neighbours the one with the lower ID dials first, because
 // simultaneous dials can both fail. Peer may be called before Run.
 func (n *Node) Peer(infos []peer.AddrInfo) { n.peers.setMembers(infos) }
 
@@ -152,7 +154,7 @@ func (p *peerManager) setSelfID(id peer.ID) {
 // dials neighbours directly too, because Kubo's peering service waits several seconds before its
 // first dial.
 func (p *peerManager) run(ctx context.Context, o *openNode) {
-	links := &memberLinks{peers: p, open: o}
+	links := &memberLinks{peers: p, open: o, missing: map[peer.ID]time.Time{}}
 	defer links.dials.Wait()
 	save := p.loadUnannounced(ctx, o)
 	defer save()
@@ -164,6 +166,9 @@ func (p *peerManager) run(ctx context.Context, o *openNode) {
 	}
 	links.configured = idsOf(configured)
 	links.update()
+	if o.mesh != nil {
+		links.dials.Go(func() { links.runMesh(ctx) })
+	}
 	p.announceAllowed(ctx, o)
 	var recheck <-chan time.Time
 	for {
@@ -193,7 +198,7 @@ func (p *peerManager) run(ctx context.Context, o *openNode) {
 	}
 }
 
-// shouldDial reports whether this node dials id rather than the reverse. The lower peer ID dials.
+// shouldDial reports whether this node dials id first. The higher peer ID waits for dialWait.
 func shouldDial(o *openNode, id peer.ID) bool { return o.core.Identity < id }
 
 func connected(o *openNode, id peer.ID) bool {

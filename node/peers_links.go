@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -25,8 +26,9 @@ type memberLinks struct {
 
 	members    map[peer.ID]peer.AddrInfo
 	neighbours map[peer.ID]bool
-	traffic    map[peer.ID]traffic // of connected members that are not neighbours
-	wants      *cid.Set            // what bitswap wanted at the last noteWants
+	traffic    map[peer.ID]traffic   // of connected members that are not neighbours
+	missing    map[peer.ID]time.Time // since when each neighbour is disconnected
+	wants      *cid.Set              // what bitswap wanted at the last noteWants
 
 	dials   sync.WaitGroup
 	dialing sync.Map // the IDs being dialled
@@ -68,11 +70,15 @@ func (l *memberLinks) update() {
 	l.peers.closeUnadmitted(l.open)
 }
 
-// dialMissing dials the disconnected neighbours for which this node is responsible, and the other
-// members that are in demand.
+// dialMissing dials the disconnected neighbours, and the other members that are in demand. A neighbour
+// with a lower ID gets dialWait to dial first, which it cannot if this node is behind NAT.
 func (l *memberLinks) dialMissing(ctx context.Context) {
+	maps.DeleteFunc(l.missing, func(id peer.ID, _ time.Time) bool { return !l.neighbours[id] || connected(l.open, id) })
 	for id := range l.neighbours {
-		if shouldDial(l.open, id) {
+		if l.missing[id].IsZero() && !connected(l.open, id) {
+			l.missing[id] = time.Now()
+		}
+		if since, missing := l.missing[id]; shouldDial(l.open, id) || missing && time.Since(since) >= dialWait {
 			l.dial(ctx, id)
 		}
 	}
@@ -98,7 +104,7 @@ func (l *memberLinks) dial(ctx context.Context, id peer.ID) {
 	}
 	l.dials.Go(func() {
 		defer l.dialing.Delete(id)
-		l.peers.redial(ctx, l.open, info)
+		l.peers.dialMember(ctx, l.open, info)
 		l.peers.demand.markTried(id)
 	})
 }

@@ -46,7 +46,7 @@ func (d *Daemon) openNode(contract.Wanted) (Node, error) {
 }
 
 func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, error) {
-	o, c := d.opts, d.opts.Config
+	o, c, network := d.opts, d.opts.Config, d.opts.Config.Network()
 	admit, err := admittedNodes(c)
 	if err != nil {
 		return nil, err
@@ -58,11 +58,11 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 	if err := d.openNodeDenylists(repository); err != nil {
 		return nil, err
 	}
-	network := c.Network()
 	return node.New(node.Config{
 		Dir:             repository,
 		SwarmListen:     c.IPFSSwarm,
 		Announce:        c.IPFSAnnounce,
+		ClusterAnnounce: c.ClusterAnnounce,
 		Public:          c.IPFSPublic,
 		Provide:         node.Provide(c.IPFSProvide),
 		ProvideInterval: c.ProvideInterval,

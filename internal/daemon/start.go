@@ -98,6 +98,7 @@ func (d *Daemon) startCore(g *worker.Group) error {
 		}
 		g.Start("address hints", hints.Run)
 		g.Go(worker.Essential("address-book", d.addresses.Run))
+		g.Start("reconnection", d.addresses.Reconnect)
 		g.Go(worker.Essential("prober", d.prober.Run))
 	}
 	g.Go(worker.Loop("cluster-secret", d.secrets.Run))

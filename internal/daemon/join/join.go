@@ -94,7 +94,7 @@ func requestJoin(ctx context.Context, h host.Host, token Token, request api.Join
 	dial := func(ctx context.Context, m api.Member) error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
-		if err := h.Connect(ctx, peer.AddrInfo{ID: m.ID, Addrs: swarm.Transports(m)}); err != nil {
+		if err := swarm.ConnectAsGuest(ctx, h, m); err != nil {
 			return api.Errorf(api.CodeUnavailable, "cannot connect: %w", err)
 		}
 		return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -40,7 +41,8 @@ type AddressBook struct {
 	// clearBackoff lets the next call dial. libp2p's backoff lasts up to 5 minutes after a long partition.
 	clearBackoff func(peer.ID)
 	// find tries to connect to a member. It is retried in later rounds.
-	find func(ctx context.Context, missing api.Member, known []api.Member, round int)
+	find        func(ctx context.Context, missing api.Member, known []api.Member, round int)
+	reconnector reconnector
 
 	mu    sync.Mutex
 	links map[peer.ID]*link
@@ -61,6 +63,7 @@ type link struct {
 // NewAddressBook returns the AddressBook of a host that was opened with g; Run starts it.
 func NewAddressBook(t *Trust, h host.Host, g *Gater, members locator, c Cluster) *AddressBook {
 	topology := &topology{self: h.ID(), cluster: c}
+	reconnector := newReconnector(t, h, members, c)
 	return &AddressBook{self: h.ID(), known: t.Known, used: g.usage.take, links: map[peer.ID]*link{},
 		contacts: func(known []api.Member) map[peer.ID]bool {
 			contacts := topology.contacts(known)
@@ -85,15 +88,7 @@ func NewAddressBook(t *Trust, h host.Host, g *Gater, members locator, c Cluster)
 				s.Backoff().Clear(id)
 			}
 		},
-		find: func(ctx context.Context, missing api.Member, known []api.Member, round int) {
-			dial, cancel := context.WithTimeout(ctx, dialTimeout)
-			// A forced dial ignores the backoff.
-			err := h.Connect(network.WithForceDirectDial(dial, "a member is missing"), peer.AddrInfo{ID: missing.ID})
-			cancel()
-			if err != nil { // down or moved
-				findThrough(ctx, h, members, known, missing.ID, round)
-			}
-		}}
+		find: reconnector.find, reconnector: reconnector}
 }
 
 const (
@@ -230,7 +225,7 @@ func ConnectedAddrs(h host.Host, t *Trust, id peer.ID) api.Member {
 	if h == nil || !t.listed(id) || h.Network().Connectedness(id) != network.Connected {
 		return out
 	}
-	out.Addresses = h.Peerstore().Addrs(id)
+	out.Addresses = slices.DeleteFunc(h.Peerstore().Addrs(id), mesh.Relayed)
 	out.Addresses = out.Addresses[:min(len(out.Addresses), maxSharedAddrs)]
 	return out
 }

@@ -3,7 +3,6 @@ package swarm
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 
 	"github.com/libp2p/go-libp2p"
@@ -14,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/libp2p/go-libp2p/core/transport"
+	circuit "github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/client"
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
@@ -21,6 +21,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/iplimit"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/muxer"
 )
 
@@ -42,19 +43,28 @@ type Config struct {
 // separate from the IPFS swarm, so that Raft and RPC are unreachable from the public network. Its
 // pre-shared key rules out QUIC.
 func Open(c Config) (host.Host, error) {
-	incoming := newTransferListener()
+	incoming, interfaces := newTransferListener(), new(mesh.Interfaces)
+	announce, err := c.announce(interfaces)
+	if err != nil {
+		return nil, err
+	}
+	var keyed transport.Upgrader
 	options := []libp2p.Option{
 		libp2p.Ping(false), // unused
 		libp2p.Identity(c.Key),
 		libp2p.PrivateNetwork(c.Secret),
 		libp2p.Transport(func(upgrade transport.Upgrader, resources network.ResourceManager) (transport.Transport, error) {
-			return incoming.hostTransport(c.withKeys(upgrade), resources)
+			keyed = c.withKeys(upgrade)
+			return incoming.hostTransport(keyed, resources)
 		}),
 		libp2p.Security(libp2ptls.ID, c.newTLS),
 		libp2p.Security(noise.ID, noise.New),
 		libp2p.Muxer(muxer.ID, muxer.NewBounded()),
 		libp2p.Muxer(transferMuxer, muxer.NewBounded()),
-		libp2p.DisableRelay(),
+		libp2p.DisableRelay(), // added below, with the keys
+		// After 100 failed dials, as in an outage, libp2p would refuse 99 of 100 dials over IPv6.
+		libp2p.IPv6BlackHoleSuccessCounter(nil),
+		announce,
 		// This turns off the AutoNAT client, which no member serves. Closing it deadlocks if peers are
 		// being identified, because libp2p leaves a full subscription to the same event open.
 		libp2p.ForceReachabilityPrivate(),
@@ -76,26 +86,36 @@ func Open(c Config) (host.Host, error) {
 	} else {
 		options = append(options, libp2p.ListenAddrStrings(c.Listen...))
 	}
-	if len(c.Announce) > 0 {
-		var addrs []multiaddr.Multiaddr
-		for _, text := range c.Announce {
-			addr, err := multiaddr.NewMultiaddr(text)
-			if err != nil {
-				return nil, fmt.Errorf("cluster.announce: %q is not a multiaddr: %w", text, err)
-			}
-			addrs = append(addrs, addr)
-		}
-		options = append(options, libp2p.AddrsFactory(func([]multiaddr.Multiaddr) []multiaddr.Multiaddr { return addrs }))
-	}
 	h, err := libp2p.New(options...)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open the cluster swarm: %w", err), incoming.Close())
+	}
+	if c.Gater != nil {
+		if err := circuit.AddTransport(h, keyed); err != nil {
+			return nil, errors.Join(fmt.Errorf("open the cluster swarm: %w", err), incoming.Close(), h.Close())
+		}
 	}
 	transfers, err := openTransfers(c, h, incoming)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open the cluster swarm: %w", err), incoming.Close(), h.Close())
 	}
-	return withTransfers(h, c.Urgent, transfers), nil
+	return withTransfers(h, c.Urgent, transfers, interfaces), nil
+}
+
+// announce returns the option that sets the host's advertised addresses.
+func (c Config) announce(interfaces *mesh.Interfaces) (libp2p.Option, error) {
+	if len(c.Announce) == 0 {
+		return libp2p.AddrsFactory(interfaces.Correct), nil
+	}
+	var addrs []multiaddr.Multiaddr
+	for _, text := range c.Announce {
+		addr, err := multiaddr.NewMultiaddr(text)
+		if err != nil {
+			return nil, fmt.Errorf("cluster.announce: %q is not a multiaddr: %w", text, err)
+		}
+		addrs = append(addrs, addr)
+	}
+	return libp2p.AddrsFactory(func([]multiaddr.Multiaddr) []multiaddr.Multiaddr { return addrs }), nil
 }
 
 func newTCP(upgrade transport.Upgrader, resources network.ResourceManager) (*tcp.TcpTransport, error) {
@@ -104,7 +124,7 @@ func newTCP(upgrade transport.Upgrader, resources network.ResourceManager) (*tcp
 
 // plainDialer dials from an ephemeral port. libp2p would use the listening port, so that two peers
 // that dial each other at once get one connection on which both act as the client, and both fail.
-func plainDialer(multiaddr.Multiaddr) (tcp.ContextDialer, error) { return &net.Dialer{}, nil }
+func plainDialer(multiaddr.Multiaddr) (tcp.ContextDialer, error) { return mesh.Dialer{}, nil }
 
 // AddressOf returns the IPv4 address or IPv6 /64 from which a peer is connected, or the zero prefix
 // if it is not. h is nil in simulation.

@@ -2,9 +2,7 @@ package swarm
 
 import (
 	"fmt"
-	"net/netip"
 	"sync"
-	"time"
 
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/network"
@@ -15,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/x/rate"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 )
 
 // guestStreams limits a non-member's inbound streams: one request, and a few for libp2p itself.
@@ -89,29 +88,22 @@ func swarmLimits(connections int, guests *Gater) ([]libp2p.Option, error) {
 	}
 	var resources network.ResourceManager
 	fixed := rcmgr.NewFixedLimiter(own.Build(scaled.AutoScale()))
-	if resources, err = rcmgr.NewResourceManager(fixed, rcmgr.WithConnRateLimiters(connectionRate())); err != nil {
+	if resources, err = rcmgr.NewResourceManager(fixed); err != nil {
 		return nil, err
 	}
+	resources = addressLimits(guests).Apply(resources)
 	if guests != nil {
 		resources = &guestLimiter{ResourceManager: resources, guests: guests, open: map[peer.ID]int{}}
 	}
 	return []libp2p.Option{libp2p.ConnectionManager(trim), libp2p.ResourceManager(resources)}, nil
 }
 
-// connectionRate limits new connections per address, in both directions together. It must exceed the rate at
-// which two members redial each other. With libp2p's default of one in 5 s, each spends its allowance on a dial
-// that the other refuses, and they stay apart.
-func connectionRate() *rate.Limiter {
-	host, site := rate.Limit{RPS: 8, Burst: 16}, rate.Limit{RPS: 20, Burst: 80}
-	return &rate.Limiter{
-		NetworkPrefixLimits: []rate.PrefixLimit{ // no limit
-			{Prefix: netip.MustParsePrefix("127.0.0.0/8")}, {Prefix: netip.MustParsePrefix("::1/128")}},
-		SubnetRateLimiter: rate.SubnetLimiter{
-			IPv4SubnetLimits: []rate.SubnetLimit{{PrefixLength: 32, Limit: host}},
-			IPv6SubnetLimits: []rate.SubnetLimit{{PrefixLength: 56, Limit: host}, {PrefixLength: 48, Limit: site}},
-			GracePeriod:      time.Minute,
-		},
-	}
+// addressLimits returns the limits on inbound connections of non-members. The rate exceeds that at
+// which a peer redials while it is not yet known as a member. guests may be nil.
+func addressLimits(guests *Gater) mesh.Limits {
+	return mesh.Limits{InboundOnly: true, PerIPv4: 8, PerIPv6: 8,
+		Rate: rate.Limit{RPS: 8, Burst: 16}, SiteRate: rate.Limit{RPS: 20, Burst: 80},
+		Member: func(id peer.ID) bool { return guests != nil && guests.trust.Load() != nil && !guests.isGuest(id) }}
 }
 
 // setLendLimits sets the stream limits of the block fetch protocol, so that many members can fetch

@@ -16,6 +16,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
@@ -212,7 +213,7 @@ func (p *Prober) probe(ctx context.Context, id peer.ID, s *target, connected boo
 // locate returns the address at which a member was dialed, or else an advertised one that works.
 func locate(ctx context.Context, h host.Host, t *Trust, id peer.ID) multiaddr.Multiaddr {
 	for _, c := range slices.Backward(h.Network().ConnsToPeer(id)) { // newest first
-		if c.Stat().Direction == network.DirOutbound {
+		if c.Stat().Direction == network.DirOutbound && !mesh.Relayed(c.RemoteMultiaddr()) {
 			return c.RemoteMultiaddr()
 		}
 	}

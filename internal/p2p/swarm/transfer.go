@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 )
 
 // transferProtocols are those that a transfer connection carries. A stream starts with one byte,
@@ -27,8 +28,9 @@ var transferProtocols = [...]protocol.ID{api.BlocksProtocol, api.LendProtocol}
 // own, so that libp2p never chooses one for another protocol.
 type transferHost struct {
 	host.Host
-	urgent    protocol.ID
-	transfers *swarm.Swarm
+	urgent     protocol.ID
+	transfers  *swarm.Swarm
+	interfaces *mesh.Interfaces // for the AddressBook
 
 	mu       sync.Mutex
 	handlers [len(transferProtocols)]network.StreamHandler
@@ -36,8 +38,8 @@ type transferHost struct {
 
 // withTransfers returns h with transfer connections, which close with the last ordinary connection
 // to their peer.
-func withTransfers(h host.Host, urgent protocol.ID, transfers *swarm.Swarm) *transferHost {
-	t := &transferHost{Host: h, urgent: urgent, transfers: transfers}
+func withTransfers(h host.Host, urgent protocol.ID, transfers *swarm.Swarm, interfaces *mesh.Interfaces) *transferHost {
+	t := &transferHost{Host: h, urgent: urgent, transfers: transfers, interfaces: interfaces}
 	transfers.SetStreamHandler(t.handleStream)
 	h.Network().Notify(&network.NotifyBundle{DisconnectedF: func(n network.Network, c network.Conn) {
 		if n.Connectedness(c.RemotePeer()) != network.Connected {
@@ -82,7 +84,8 @@ func (t *transferHost) NewStream(ctx context.Context, to peer.ID, ids ...protoco
 
 func (t *transferHost) carriesUrgent(to peer.ID) bool {
 	return t.urgent != "" && slices.ContainsFunc(t.Network().ConnsToPeer(to), func(c network.Conn) bool {
-		return slices.ContainsFunc(c.GetStreams(), func(s network.Stream) bool { return s.Protocol() == t.urgent })
+		return !mesh.Relayed(c.RemoteMultiaddr()) && // a transfer connection needs a direct dial
+			slices.ContainsFunc(c.GetStreams(), func(s network.Stream) bool { return s.Protocol() == t.urgent })
 	})
 }
 

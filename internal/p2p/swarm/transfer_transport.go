@@ -32,7 +32,7 @@ const transferDialTimeout = 3 * time.Second
 // addresses of peers, limits and gater, and accepts the connections that arrive at incoming.
 func openTransfers(c Config, h host.Host, incoming *transferListener) (*swarm.Swarm, error) {
 	resources := h.Network().ResourceManager()
-	options := []swarm.Option{swarm.WithResourceManager(resources),
+	options := []swarm.Option{swarm.WithResourceManager(resources), swarm.WithIPv6BlackHoleSuccessCounter(nil),
 		swarm.WithDialTimeout(transferDialTimeout), swarm.WithDialTimeoutLocal(transferDialTimeout)}
 	var gater connmgr.ConnectionGater
 	if c.Gater != nil {

@@ -75,6 +75,7 @@ var layers = []layer{
 	{pkg: "node", why: whyComponent, may: with(storage, "internal/storage/diskformat",
 		"internal/shard/manifest", "internal/shard/stripe",
 		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
+		"internal/p2p/mesh", "internal/p2p/swarm",
 		"internal/nodeseam", "internal/content/peerread", "internal/content/readahead", "internal/content/reuse", "internal/content/site")},
 
 	{pkg: "internal/shard/decode", may: []string{"internal/content/dag", "internal/shard/manifest", "internal/shard/stripe"}, why: whyComponent},
@@ -258,7 +259,7 @@ var confinements = []confinement{
 		to: []string{"node", "internal/p2p/swarm", "internal/http/httpserver"}},
 	{path: "github.com/libp2p/go-libp2p/core/host", why: "only transports use a host",
 		to: []string{"node", "rpc", "consensus/libp2ptransport", "internal/daemon", "internal/daemon/join", "internal/p2p/swarm", "internal/http/httpserver",
-			"internal/nodeseam", "internal/testing/simnode"}},
+			"internal/nodeseam", "internal/p2p/mesh", "internal/testing/simnode"}},
 	{path: "github.com/libp2p/go-libp2p-gorpc", to: []string{"rpc"}, why: "calls within a process are direct"},
 	{path: "github.com/libp2p/go-libp2p-gostream", why: "only Raft and HTTP need streams as connections",
 		to: []string{"consensus/libp2ptransport", "internal/http/httpserver"}},
