@@ -50,7 +50,8 @@ func daemonCommand(p program) *cli.Command {
 			defer signal.Stop(hangup)
 			level := &slog.LevelVar{}
 			level.Set(logging.ParseLevel(settings.LogLevel))
-			logger := logging.New(level, settings.LogFormat, p.err)
+			logger, flush := logging.NewNonBlocking(level, settings.LogFormat, p.err)
+			defer flush()
 			for _, text := range warnings {
 				logger.Warn(text)
 			}

@@ -170,14 +170,16 @@ func (h *History) logOwn(level slog.Level, text string, a api.Alert) {
 	}
 }
 
-// save atomically replaces the file. The caller holds h.mu.
+// save atomically replaces the file. The caller holds h.mu, which is released while the disk may block.
 func (h *History) save() {
 	if h.path == "" {
 		return
 	}
 	data, err := json.Marshal(h.records)
 	if err == nil {
+		h.mu.Unlock()
 		err = atomicfile.ReplacePrivate(h.path, data)
+		h.mu.Lock()
 	}
 	if err != nil && h.saveErr == nil {
 		h.deps.Logger.Warn("cannot write the alert history", "file", h.path, "err", err)
