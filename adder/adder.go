@@ -53,7 +53,7 @@ type Deps struct {
 	Cluster Cluster
 	// Open opens a block stream to a peer, which may be Self. The stream fails when ctx is cancelled.
 	Open func(ctx context.Context, to peer.ID) (Destination, error)
-	// Probe returns an error within seconds if another peer is frozen or unreachable, but not if it is
+	// Probe returns an error within seconds if another peer is frozen, unreachable or sick, but not if it is
 	// slow. The add then replaces it if it can. If Probe is nil, only Config.StallTimeout applies.
 	Probe func(ctx context.Context, to peer.ID) error
 	// Lease protects the add from GC on this peer until release is called.

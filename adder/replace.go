@@ -2,6 +2,7 @@ package adder
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -98,6 +100,9 @@ func (s *sink) drop(ctx context.Context, t *target, silent silence) bool {
 			others = append(others, other.peer)
 		}
 	}
+	if errors.Is(silent.cause, sickness.ErrSlow) && !s.canSpare(others) {
+		return false
+	}
 	if len(others) < s.minimum {
 		possible := s.canResend() || len(others) > 0 && s.canRefetch()
 		if !possible && silent.lasted < recoveryTime || len(others)+len(s.spares(ctx, others, failed)) < s.minimum {
@@ -109,6 +114,14 @@ func (s *sink) drop(ctx context.Context, t *target, silent silence) bool {
 	t.cancel(silent.cause)
 	go t.release() // a write to a full connection can outlast its context
 	return true
+}
+
+// canSpare reports whether the add can go on with the other destinations and replacements, without starting again.
+func (s *sink) canSpare(others []peer.ID) bool {
+	if !slices.ContainsFunc(others, s.hasAll) {
+		return s.complete == nil && s.canResend()
+	}
+	return len(others) >= s.minimum || s.canResend() || s.canRefetch()
 }
 
 func (s *sink) fail(id peer.ID, err error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/stripe"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -92,7 +93,11 @@ func (w *shardWriter) unresponsive(ctx context.Context, peers []peer.ID) []peer.
 	var probes sync.WaitGroup
 	for i, id := range peers {
 		probes.Go(func() {
-			if deps.Probe != nil && id != deps.Self && deps.Probe(ctx, id) != nil {
+			if deps.Probe == nil || id == deps.Self {
+				return
+			}
+			// The leader chooses a sick peer only if there is no other.
+			if err := deps.Probe(ctx, id); err != nil && !errors.Is(err, sickness.ErrSlow) {
 				silent[i] = id
 			}
 		})

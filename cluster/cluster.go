@@ -29,6 +29,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	replication "github.com/holdfast-ipfs/holdfast/internal/replica/factors"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -212,6 +213,8 @@ type Deps struct {
 	LeaderChanged func() <-chan struct{}
 	// Operations forwards leader operations with their callers. If it is nil, they go through the methods of Remote.
 	Operations operation.Remote
+	// Health says which members to avoid. It is optional.
+	Health *sickness.Table
 }
 
 // Cluster is one peer's entry point to all cluster operations. It serves reads itself and forwards
@@ -262,7 +265,7 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 	}{deps.Log, deps.Membership}
 	peerDeps := peers.Deps{Self: cfg.Self, State: deps.State, Raft: raft, Monitor: deps.Peers, Addresses: deps.Addresses,
 		Connected: deps.Connected, Unresponsive: deps.Unresponsive, Timeout: cfg.PeerTimeout, Wall: deps.Wall,
-		TrustClock: cfg.TrustClock, Logger: deps.Logger}
+		TrustClock: cfg.TrustClock, Health: deps.Health, Logger: deps.Logger}
 	others := peers.New(peerDeps)
 	clock := others.NewClock()
 	deps.Wall = clock.Agreed // only the health reports use this peer's own clock

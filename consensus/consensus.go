@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/snapshots"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 // Cancellation causes of the context passed to Deps.Lead.
@@ -36,6 +37,8 @@ type Deps struct {
 	// ErrLeadershipEnded or ErrStopped as the cause. The next call and the end of Run wait for it to return.
 	Lead   func(ctx context.Context)
 	Logger *slog.Logger
+	// Health times the writes to the log, and says when this peer must not lead. It may be nil.
+	Health *sickness.Local
 }
 
 // Log is one peer's replica of the Raft log. It is safe for concurrent use. DESIGN.md describes its
@@ -49,6 +52,7 @@ type Log struct {
 	*demander
 
 	handle    *raftHandle
+	health    *sickness.Local
 	failure   *failure
 	compactor *compactor
 	transport closableTransport
@@ -72,10 +76,12 @@ func New(config Config, deps Deps) (*Log, error) {
 	if deps.Machine == nil || deps.Transport == nil || deps.Logs == nil || deps.Stable == nil || deps.FS == nil {
 		return nil, errors.New("configure consensus: Machine, Transport, Logs, Stable and FS are required")
 	}
-	recent := &entryCache{LogStore: deps.Logs}
+	health := cmp.Or(deps.Health, sickness.NewLocal())
+	recent := &entryCache{LogStore: timedLogs{deps.Logs, func() func() { return health.TimeWrite(config.Dir) }}}
 	logger := cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
 	l := &Log{
 		handle:    &raftHandle{self: config.ID, server: serverID(config.ID)},
+		health:    health,
 		failure:   newFailure(logger),
 		transport: fenceTransport(deps.Transport),
 		logger:    logger,
@@ -100,7 +106,7 @@ func New(config Config, deps Deps) (*Log, error) {
 	l.membership = &membership{handle: l.handle, logger: logger, snapshotForJoin: l.compactor.snapshotForJoin, lastChange: newWatermark(),
 		stopPacing: func(ctx context.Context, id peer.ID) { l.pacer.suspend(ctx, serverID(id), config.HeartbeatTimeout) }}
 	l.leaderLoop = &leaderLoop{handle: l.handle, members: l.membership, failure: l.failure, logger: logger,
-		lead: deps.Lead, barrier: l.ReadIndex, stopping: l.stopping}
+		lead: deps.Lead, barrier: l.ReadIndex, stopping: l.stopping, transferLimit: transferMargin + 2*config.ElectionTimeout}
 	return l, nil
 }
 
@@ -176,6 +182,9 @@ func (l *Log) Stats() Stats {
 	out.SnapshotBytes = l.store.Size()
 	out.LoggedBytes, out.UnkeptBytes = l.compactor.backlog.bytes()
 	out.Leader, _ = l.Leader()
+	if r.State() == raft.Leader && l.handle.resignation.covers(out.Term) {
+		out.State = raft.Follower.String()
+	}
 	if last := r.LastContact(); r.State() == raft.Leader {
 		out.LastContact = 0
 	} else if !last.IsZero() {

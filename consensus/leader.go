@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"reflect"
 	"slices"
@@ -25,6 +26,9 @@ type leaderTerm struct {
 
 const barrierRetry = 20 * time.Millisecond
 
+// transferMargin is added to Raft's own limits on a transfer, which do not apply while it waits for the disk.
+const transferMargin = 10 * time.Second
+
 // leaderLoop tracks this peer's leadership, runs Deps.Lead and transfers leadership.
 type leaderLoop struct {
 	handle   *raftHandle
@@ -34,6 +38,8 @@ type leaderLoop struct {
 	lead     func(ctx context.Context)                           // see Deps.Lead
 	barrier  func(ctx context.Context) (index uint64, err error) // Log.ReadIndex
 	stopping <-chan struct{}                                     // closed when Run starts to shut down
+
+	transferLimit time.Duration
 
 	last atomic.Pointer[leaderTerm] // nil if this peer was never the leader
 }
@@ -61,8 +67,12 @@ func (l *leaderLoop) run(base context.Context, notify <-chan bool, stopped <-cha
 	last := make(chan struct{})
 	close(last)
 	stopping := l.stopping
+	var resigned <-chan struct{}
 	for {
 		select {
+		case <-resigned:
+			resigned = nil
+			end(ErrLeadershipEnded)
 		case leader := <-notify:
 			end(ErrLeadershipEnded)
 			if !leader || stopping == nil {
@@ -74,6 +84,7 @@ func (l *leaderLoop) run(base context.Context, notify <-chan bool, stopped <-cha
 			// Raft cannot lead in another term before this loop has received the end of this one.
 			current := &leaderTerm{number: l.handle.raft.Load().CurrentTerm(), ended: ctx.Done()}
 			l.last.Store(current)
+			resigned = l.handle.resignation.of(current.number)
 			go func() {
 				defer close(finished)
 				l.reachBarrier(ctx, current)
@@ -123,9 +134,14 @@ func (l *leaderLoop) TransferLeadership(ctx context.Context, id peer.ID) error {
 	if !slices.Contains(l.members.Members(), api.RaftMember{ID: id, Voter: true}) {
 		return api.Errorf(api.CodeConflict, "%s is not a voter; promote it first with 'cluster-ctl peers promote'", id)
 	}
-	err := l.handle.change(ctx, func(r *raft.Raft) raft.Future {
+	limited, cancel := context.WithTimeout(ctx, l.transferLimit)
+	defer cancel()
+	err := l.handle.change(limited, func(r *raft.Raft) raft.Future {
 		return r.LeadershipTransferToServer(serverID(id), serverAddress(id))
 	})
+	if errors.Is(err, errSick) && !l.handle.elected() {
+		return l.handle.noLeader() // the next leader can do it
+	}
 	if api.CodeOf(err) == api.CodeUnknownOutcome && ctx.Err() == nil {
 		return api.Errorf(api.CodeConflict, "%s did not take over as leader; "+
 			"check its health with 'cluster-ctl peers ls' and retry, or choose another peer: %w", id, err)
@@ -138,7 +154,7 @@ func (l *leaderLoop) TransferLeadership(ctx context.Context, id peer.ID) error {
 // the transfer.
 func (l *leaderLoop) handOver(r *raft.Raft) <-chan struct{} {
 	finished := make(chan struct{})
-	if r.State() != raft.Leader || l.failure.failed() {
+	if !l.handle.elected() || l.failure.failed() {
 		close(finished)
 		return finished
 	}

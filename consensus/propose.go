@@ -154,6 +154,8 @@ func (b *batcher) enqueue(ctx context.Context, p *proposal) error {
 		return nil
 	case <-b.stopping:
 		return b.handle.noLeader()
+	case <-b.handle.resigned():
+		return b.handle.noLeader()
 	case <-ctx.Done():
 		return api.Errorf(api.CodeUnavailable, "the write queue is full (%d proposals); nothing was changed: %w",
 			queueLength, context.Cause(ctx))
@@ -170,6 +172,11 @@ func (b *batcher) await(ctx context.Context, p *proposal) outcome {
 			return outcome{err: b.handle.noLeader()}
 		}
 		return <-p.done // completed before Run returned
+	case <-b.handle.resigned():
+		if p.withdraw() {
+			return outcome{err: b.handle.noLeader()}
+		}
+		return outcome{err: b.handle.translate(errSick)}
 	case <-ctx.Done():
 		if p.withdraw() {
 			return outcome{err: api.Errorf(api.CodeUnavailable,

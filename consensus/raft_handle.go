@@ -21,7 +21,9 @@ type raftHandle struct {
 	peerIDs peerIDCache
 	raft    atomic.Pointer[raft.Raft] // nil until Raft has started
 
-	lastLeader atomic.Pointer[knownLeader] // nil until there is one
+	lastLeader  atomic.Pointer[knownLeader] // nil until there is one
+	heard       atomic.Pointer[knownLeader] // see sickTransport.hear
+	resignation resignation
 
 	// A call is counted in submitting until Raft accepts it, then in inFlight until its future
 	// resolves. mu ensures that no call starts once closed is set.
@@ -38,7 +40,12 @@ func (d *raftHandle) leader() (peer.ID, bool) {
 		return "", false
 	}
 	_, id := r.LeaderWithID()
-	if id == "" {
+	switch heard, term := d.heard.Load(), r.CurrentTerm(); {
+	case heard != nil && heard.term >= term:
+		id = heard.id
+	case id == d.server && d.resignation.covers(term):
+		return "", false
+	case id == "":
 		id = d.quietLeader(r)
 	}
 	leader, err := d.peerIDs.decode(id)
@@ -87,9 +94,10 @@ func (d *raftHandle) leads(term uint64) bool {
 }
 
 // elected reports whether Raft considers this peer the leader, even if its machine has not caught up.
+// It is false once the peer has resigned.
 func (d *raftHandle) elected() bool {
 	r := d.raft.Load()
-	return r != nil && r.State() == raft.Leader
+	return r != nil && r.State() == raft.Leader && !d.resignation.covers(r.CurrentTerm())
 }
 
 func (d *raftHandle) noLeader() error {
@@ -117,10 +125,10 @@ func (d *raftHandle) translate(err error) error {
 // change runs a Raft call that changes the membership or the leader. Raft blocks such a call until
 // the previous change is committed, so it runs in a goroutine that Run waits for.
 func (d *raftHandle) change(ctx context.Context, call func(*raft.Raft) raft.Future) error {
-	r := d.raft.Load()
-	if r == nil || r.State() != raft.Leader {
+	if !d.elected() {
 		return d.noLeader()
 	}
+	r := d.raft.Load()
 	d.mu.Lock()
 	if d.closed {
 		d.mu.Unlock()
@@ -142,6 +150,8 @@ func (d *raftHandle) change(ctx context.Context, call func(*raft.Raft) raft.Futu
 			return nil
 		}
 		return d.translate(err)
+	case <-d.resigned():
+		return d.translate(errSick)
 	case <-ctx.Done():
 		return api.Errorf(api.CodeUnknownOutcome, "stopped waiting for the membership change: %w", context.Cause(ctx))
 	}

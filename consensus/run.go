@@ -21,7 +21,8 @@ func (l *Log) Run(ctx context.Context) error {
 	}
 	defer close(l.done)
 	notify := make(chan bool)
-	fence := newSnapshotFence(l.transport, l.store, l.fenced, l.applied, l.failure, &l.resyncing)
+	sick := newSickTransport(l)
+	fence := newSnapshotFence(sick.transport(), l.store, l.fenced, l.applied, l.failure, &l.resyncing)
 	paced := newPacedTransport(fence.transport(), l.pacer)
 	r, err := l.start(notify, paced.transport())
 	if err != nil {
@@ -37,6 +38,7 @@ func (l *Log) Run(ctx context.Context) error {
 	var fencing, batching, leadership, compacting sync.WaitGroup
 	fence.deliver = paced.deliver
 	fencing.Go(fence.run)
+	fencing.Go(func() { sick.run(fence.quit) })
 	fencing.Go(func() { l.demander.run(l.transport) })
 	batching.Go(func() { l.batcher.run(r) })
 	compactor := worker.Essential("raft-snapshots", func(ctx context.Context) error { l.compactor.run(ctx, r); return nil })

@@ -62,7 +62,7 @@ func (m *Monitor) checkTimeouts(leading bool, members []peer.ID, now time.Time) 
 		// A peer that announced its shutdown is probably restarting.
 		s.view.Refuses = !s.view.Report.Stopping && m.deps.Refuses(id) >= m.cfg.RefusedAfter
 		s.view.Undialable = m.deps.Undialable(id)
-		switch silent := now.Sub(s.lastReport); {
+		switch silent := s.silence(now); {
 		case silent >= m.cfg.DownAfter, s.view.Refuses:
 			s.goodReports = 0
 			s.downEarly = silent < m.cfg.DownAfter && (s.downEarly || s.view.State != api.PeerDown)
@@ -83,6 +83,7 @@ func (m *Monitor) checkTimeouts(leading bool, members []peer.ID, now time.Time) 
 			s.goodReports = 0
 		}
 	}
+	m.judge(now)
 }
 
 // setLeading handles a change of leadership. A new leader starts from the last leader's view with
@@ -100,11 +101,12 @@ func (m *Monitor) setLeading(leading bool, now time.Time) {
 			if last.open() && (last.follows(&view.Report) || last.at.After(m.digestAt)) {
 				view.Report.Process, view.Report.Stopping = last.process, true
 			}
-			m.peers[view.Report.Peer] = &peerStatus{view: view, lastReport: now, unreported: true}
+			m.peers[view.Report.Peer] = &peerStatus{view: view, lastReport: now, confirmed: now, unreported: true}
 		}
 	default:
 		m.leading, m.digest, m.digestAt, m.peers = false, m.appendLeadersView(nil, nil), now, nil
 		m.sorted, m.version = nil, api.ViewVersion{}
+		m.applyVerdicts()
 	}
 }
 
@@ -153,6 +155,7 @@ func (m *Monitor) isStale(s *peerStatus, report api.PeerReport, now time.Time) b
 // applyReport updates a peer's state from its report. The caller holds m.mu.
 func (m *Monitor) applyReport(s *peerStatus, report api.PeerReport, now time.Time) {
 	s.takeSettings(&report)
+	m.trackProgress(s, &report, now)
 	if report.Stopping != s.view.Report.Stopping {
 		m.signalChange() // placement avoids a stopped peer
 	}
@@ -206,6 +209,7 @@ func (m *Monitor) discountPause(now time.Time) {
 			if s.lastReport = s.lastReport.Add(slept); s.lastReport.After(now) {
 				s.lastReport = now
 			}
+			s.progressed = s.lastReport
 		}
 	}
 	m.polled = now

@@ -48,7 +48,7 @@ func (m *Monitor) publish(s *peerStatus, now, wall time.Time) {
 	// Followers let the last report of an overdue peer age, so they must learn of the next one.
 	unchanged := s.revision > 0 && m.overdue(was) == m.overdue(&view) && (view.Skew-was.Skew).Abs() <= skewTolerance &&
 		was.State == view.State && was.Since.Equal(view.Since) && was.Refuses == view.Refuses && was.Twin.Equal(view.Twin) &&
-		was.Undialable == view.Undialable && (!s.reported || !m.overdue(was) && sameReport(was.Report, view.Report))
+		was.Undialable == view.Undialable && was.Sick == view.Sick && (!s.reported || !m.overdue(was) && sameReport(was.Report, view.Report))
 	s.reported = false
 	if !unchanged {
 		m.version.Revision++
@@ -103,7 +103,7 @@ func (m *Monitor) storeDigest(digest api.Digest, sent time.Time) {
 	switch {
 	case digest.Since == 0:
 		changed = !slices.EqualFunc(m.digest, digest.Peers, func(a, b api.PeerView) bool {
-			return a.Report.Peer == b.Report.Peer && a.State == b.State
+			return a.Report.Peer == b.Report.Peer && sameHealth(&a, &b)
 		})
 		m.digest, m.version = digest.Peers, digest.Version
 	case digest.Version.Epoch != m.version.Epoch:
@@ -116,6 +116,7 @@ func (m *Monitor) storeDigest(digest api.Digest, sent time.Time) {
 	}
 	m.digestAt = sent
 	m.storeShutdowns(digest, sent)
+	m.applyVerdicts()
 	if changed {
 		m.signalChange()
 	}
@@ -133,7 +134,7 @@ func (m *Monitor) merge(changes []api.PeerView, elapsed time.Duration) (changed 
 	}
 	for _, view := range changes {
 		i, known := m.findInDigest(view.Report.Peer)
-		changed = changed || !known || m.digest[i].State != view.State
+		changed = changed || !known || !sameHealth(&m.digest[i], &view)
 		if known {
 			m.digest[i] = view
 		} else {

@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 // Sender sends a report to the leader and returns the leader's view of all peers.
@@ -59,6 +60,8 @@ type Deps struct {
 	Events        Events
 	Logger        *slog.Logger
 	Wall          func() time.Time // for measuring clock skew; defaults to time.Now
+	// Health supplies this peer's vitals, and is told which peers are sick. It may be nil.
+	Health *sickness.Local
 }
 
 // Monitor sends this peer's reports. On the leader it tracks the state of all peers; on a follower
@@ -69,6 +72,8 @@ type Monitor struct {
 	process uint64        // random ID of this process, sent in reports
 	seq     atomic.Uint64 // sequence number of the last report
 	buffers sync.Pool     // of *[]api.PeerView, for WithView
+
+	collector collector
 
 	mu            sync.Mutex
 	changed       chan struct{}
@@ -82,6 +87,7 @@ type Monitor struct {
 	shutdowns     map[peer.ID]shutdown    // on followers too
 	leaderless    map[peer.ID]leaderless
 	delivered     deliveredSettings
+	judged        time.Time
 	polled        time.Time
 	pendingEvents []transition
 	emitting      bool
@@ -101,6 +107,8 @@ type peerStatus struct {
 	downEarly      bool      // marked down before DownAfter, because it refused connections
 	nodeErrorSince time.Time // since when it has reported a node error; zero if the last report had none
 	goodReports    int       // consecutive reports with a working node
+	progressed     time.Time // time of the last report in which it was current or had applied more
+	confirmed      time.Time // see sickness.Verdict
 	duplicates     duplicateDetector
 	settings       receivedSettings
 
@@ -127,6 +135,10 @@ func New(cfg Config, deps Deps) *Monitor {
 	if deps.Undialable == nil {
 		deps.Undialable = func(peer.ID) bool { return false }
 	}
+	if deps.LeaderChanged == nil {
+		deps.LeaderChanged = func() <-chan struct{} { return nil }
+	}
+	deps.Health = cmp.Or(deps.Health, sickness.NewLocal())
 	return &Monitor{cfg: cfg, deps: deps, process: rand.Uint64(), changed: make(chan struct{}),
-		shutdowns: map[peer.ID]shutdown{}, leaderless: map[peer.ID]leaderless{}}
+		shutdowns: map[peer.ID]shutdown{}, leaderless: map[peer.ID]leaderless{}, collector: collector{running: make(chan struct{}, 1)}}
 }

@@ -15,27 +15,27 @@ import (
 // pollInterval is how often the leader checks timeouts, and a peer without a leader looks for one.
 const pollInterval = 100 * time.Millisecond
 
+// retryInterval is the longest pause after a report has failed.
+const retryInterval = 500 * time.Millisecond
+
 // Run sends reports and detects failures until ctx is cancelled. It returns nil after its
 // goroutines have exited.
 func (m *Monitor) Run(ctx context.Context) error {
+	defer m.collector.wait()
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	wake := time.NewTimer(pollInterval)
 	defer wake.Stop()
 	var (
-		last    peer.ID            // the leader last reported to
-		due     time.Time          // time of the next report
-		cancel  = func() {}        // cancels the report in flight
-		result  = make(chan error) // result of the report in flight
-		busy    bool
-		failing bool
+		last          peer.ID            // the leader last reported to
+		due           time.Time          // time of the next report
+		cancel        = func() {}        // cancels the report in flight
+		result        = make(chan error) // result of the report in flight
+		busy, failing bool
 	)
 	defer func() { cancel() }()
 	for {
-		var leaderChanged <-chan struct{}
-		if m.deps.LeaderChanged != nil {
-			leaderChanged = m.deps.LeaderChanged()
-		}
+		leaderChanged := m.deps.LeaderChanged()
 		leader, known := m.deps.Leader()
 		now := m.check(known && leader == m.cfg.Self)
 		if known && leader != last {
@@ -71,6 +71,9 @@ func (m *Monitor) Run(ctx context.Context) error {
 		case <-leaderChanged:
 		case err := <-result:
 			busy, failing = false, m.logResult(ctx, err, failing, last)
+			if err != nil && time.Until(due) > retryInterval {
+				due = time.Now().Add(retryInterval)
+			}
 		case <-ctx.Done():
 			m.reportShutdown(ctx)
 			return nil
@@ -140,9 +143,9 @@ func (m *Monitor) logResult(ctx context.Context, err error, failing bool, leader
 // number never carries older data.
 func (m *Monitor) nextReport(ctx context.Context) api.PeerReport {
 	seq := m.seq.Add(1)
-	report := m.deps.Collect(ctx)
+	report := m.collect(ctx)
 	report.Peer, report.Process, report.Seq = m.cfg.Self, m.process, seq
-	report.Doubled = m.doubled()
+	report.Doubled, report.Vitals = m.doubled(), m.deps.Health.Vitals()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	report.Has, report.Shutdowns = new(m.version), m.openShutdowns(time.Now())

@@ -119,8 +119,8 @@ func (m *Monitor) Confirmed() (time.Duration, bool) {
 	return time.Since(m.digestAt), !m.digestAt.IsZero()
 }
 
-// Changed returns a channel that is closed when a peer next joins, leaves or changes state. Call it
-// before View.
+// Changed returns a channel that is closed when a peer next joins, leaves, changes state, falls sick or
+// recovers. Call it before View.
 func (m *Monitor) Changed() <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()

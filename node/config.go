@@ -19,7 +19,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
-	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
+	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -63,9 +63,6 @@ type Config struct {
 	SwarmListen []string
 	// Announce lists the addresses to advertise. The default is the listen addresses.
 	Announce []string
-	// ClusterAnnounce lists the peer's announced addresses in the cluster swarm. Without Announce, the
-	// node also advertises its own ports at their hosts.
-	ClusterAnnounce mesh.Announced
 	// Public joins the public IPFS network: DHT, bootstrap peers, relays and port mapping. A node that
 	// is neither Public nor Private makes and accepts connections only with the nodes in Admit and
 	// Bootstrap and those passed to Node.Peer.
@@ -168,6 +165,8 @@ type Config struct {
 	Lend func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error]
 	// Nearby, if set, returns the members' IPFS nodes that Fetch prefers, such as those in the same zone.
 	Nearby func() []peer.ID
+	// Cluster is set by the daemon.
+	Cluster nodeseam.Cluster
 	// Receivers, if set, returns the IPFS nodes of the other members through which roots were pinned, as far
 	// as they are known. Fetch asks those first. It must return promptly.
 	Receivers func(ctx context.Context, roots []cid.Cid) map[cid.Cid]peer.ID

@@ -147,7 +147,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		scratch:         scratch.NewDir(vfs.Default, filepath.Join(c.Dir, scratchDir)),
 		fetchBuffer:     fetchBuffer{budget: memoryLimit / 16},
 		roots:           newRootBatcher(),
-		members:         peerfetch.NewMembers(c.Lend, c.Nearby),
+		members:         peerfetch.NewMembers(c.Lend, c.Nearby, c.Cluster.Health),
 		limiter:         ratelimit.New(c.FetchRate),
 		gcLock:          gcLock,
 		recentWrites:    gclock.NewRecentWrites(c.LeaseLinger),

@@ -294,7 +294,7 @@ func (p *peerManager) awaitConnection(ctx context.Context, o *openNode, id peer.
 }
 
 func (n *Node) ipnsCluster() ipnssync.Cluster {
-	return ipnssync.Cluster{Logger: n.logger, Lookup: n.NameRecord, Wall: n.config.Wall, Has: func(id peer.ID) bool {
+	return ipnssync.Cluster{Logger: n.logger, Lookup: n.NameRecord, Wall: n.config.Wall, Health: n.config.Cluster.Health, Has: func(id peer.ID) bool {
 		_, ok := n.peers.memberSet()[id]
 		return ok
 	}, HasOthers: func() bool {

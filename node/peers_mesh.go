@@ -40,7 +40,7 @@ func (p *peerManager) meshOption(c *libp2p.Config) error {
 	}
 	kubo := c.AddrsFactory // replaces all addresses with Config.Announce, if that is set
 	c.AddrsFactory = func(addrs []multiaddr.Multiaddr) []multiaddr.Multiaddr {
-		if addrs = p.config.ClusterAnnounce.Extend(p.interfaces.Correct(addrs)); kubo != nil {
+		if addrs = p.config.Cluster.Announce.Extend(p.interfaces.Correct(addrs)); kubo != nil {
 			return kubo(addrs)
 		}
 		return addrs

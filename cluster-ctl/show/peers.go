@@ -115,7 +115,10 @@ func peerNoteList(id api.ID, onePeer string) []string {
 		}
 	}
 	add(id.Role == "leader" && id.Term > 0, "term %d", id.Term)
-	add(id.Error != "", "ERROR: %s", Sentence(id.Error))
+	if id.Sick != nil {
+		add(true, "SICK: %s", Sentence(id.Sick.Detail))
+	}
+	add(id.Error != "" && (id.Sick == nil || id.Sick.Cause != api.CauseSickDisk), "ERROR: %s", Sentence(id.Error)) // otherwise it was not asked
 	add(id.IPFS.Error != "", "IPFS ERROR: %s", Sentence(id.IPFS.Error))
 	if id.HeardSeconds != nil {
 		add(true, "last seen %.1fs ago", *id.HeardSeconds)

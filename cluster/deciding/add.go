@@ -98,6 +98,7 @@ func (c *Decider) decidePlacement(ctx context.Context, at peer.ID, options api.P
 			}
 			return nil
 		})
+		placement.Peers = c.withoutSick(placement.Peers)
 		return placement, err
 	}
 	// The root CID is not known yet. A random one spreads adds across the peers.
@@ -105,6 +106,15 @@ func (c *Decider) decidePlacement(ctx context.Context, at peer.ID, options api.P
 	request.Near, request.Affinity = at, affinity.Of(ctx)
 	decision, err := c.place(ctx, request)
 	return api.Placement{Peers: decision.Allocations, Min: options.ReplicationFactorMin}, err
+}
+
+// withoutSick returns the peers that are not sick, or all if there is no such peer.
+func (c *Decider) withoutSick(ids []peer.ID) []peer.ID {
+	healthy := slices.DeleteFunc(slices.Clone(ids), func(id peer.ID) bool { view, _ := c.deps.Peers.View(id); return view.Sick != nil })
+	if len(healthy) == 0 {
+		return ids
+	}
+	return healthy
 }
 
 // randomCid returns a placeholder for a root that is not known yet.

@@ -87,6 +87,9 @@ func (c *Decider) Look(excluded map[peer.ID]bool) (candidates []allocator.Candid
 			if candidate.Usable && v.Report.Stopping { // it counts as up for a few more seconds
 				candidate.Resting, candidate.Why = true, "it has stopped"
 			}
+			if candidate.Usable && v.Sick != nil {
+				candidate.Resting, candidate.Why = true, "it is sick"
+			}
 			if c.deps.Peers.Draining(id) {
 				candidate.Usable, candidate.Leaving, candidate.Why = false, true, "it is being drained"
 			}

@@ -250,10 +250,10 @@ func (c *Decider) withinReach(req api.PinRequest, options api.PinOptions, chosen
 // successors returns the holders that can take an updated version of their pin. It omits lost, stopped
 // and draining peers, which stay allocated only for the blocks they may still have.
 func (c *Decider) successors(holders []peer.ID) []peer.ID {
-	return slices.DeleteFunc(filterMembers(holders, c.members()), func(id peer.ID) bool {
+	return c.withoutSick(slices.DeleteFunc(filterMembers(holders, c.members()), func(id peer.ID) bool {
 		view, known := c.deps.Peers.View(id)
 		return c.deps.Peers.Draining(id) || known && (view.State.Lost() || view.Report.Stopping)
-	})
+	}))
 }
 
 // creationClock gives each pin a unique creation time, so that listings can be paginated by time.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/internal/version/oldtext"
 )
 
@@ -39,6 +40,9 @@ func (c *Health) Alerts() []api.Alert {
 
 // applyLocalState replaces the last reported health of this peer with its current health.
 func (c *Health) applyLocalState(view *api.PeerView) {
+	if sickness.OfDisk(view.Sick) {
+		return // the components may be blocked
+	}
 	nodeErr, cause := c.nodeError(context.Background())
 	if nodeErr != "" && (view.Report.NodeError == "" || view.Since.IsZero()) {
 		view.Since = c.deps.Wall()
@@ -98,6 +102,7 @@ func (c *Health) conditionsOf(view api.PeerView) (out []api.Condition) {
 	if report.Peer != c.cfg.Self && (view.State == api.PeerDown || view.State == api.PeerUnknown) {
 		return out // its last report is stale; a missing leader is a separate alert
 	}
+	out = append(out, sickCondition(view.Sick)...)
 	if report.NodeError != "" {
 		out = append(out, nodeCondition(report.NodeError, oldtext.NodeCause(report), view.Since)...)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -125,9 +126,13 @@ func (c *Health) LocalReport(ctx context.Context) api.PeerReport {
 }
 
 // Readiness reports whether this peer can accept writes: the leader has answered it recently, its
-// IPFS node works, and no active condition blocks writes.
+// IPFS node works, it is not sick, and no active condition blocks writes.
 func (c *Health) Readiness(ctx context.Context) api.Readiness {
-	reasons := c.noLeader()
+	sick := c.ownSickness()
+	reasons := append(sickCondition(sick), c.noLeader()...)
+	if sickness.OfDisk(sick) {
+		return api.NotReady(reasons...) // the components may be blocked
+	}
 	for _, condition := range c.conditions.current(c.deps.Wall()) {
 		if api.StopsWrites(condition.Name) && condition.Name != api.AlertNoLeader {
 			reasons = append(reasons, condition)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts/catalog"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 // ID returns this peer's identity and health.
@@ -90,9 +91,11 @@ func (c *Health) LocalID(ctx context.Context) (api.ID, error) {
 	if c.deps.Term != nil {
 		id.Term, id.LeaderChanges = c.deps.Term()
 	}
-	if id.IPFS.Error, _ = c.nodeError(ctx); id.IPFS.Error == "" {
-		if free, err := c.deps.Node.Free(ctx); err == nil {
-			id.FreeBytes = &free
+	if !sickness.OfDisk(c.ownSickness()) { // otherwise the node may be blocked
+		if id.IPFS.Error, _ = c.nodeError(ctx); id.IPFS.Error == "" {
+			if free, err := c.deps.Node.Free(ctx); err == nil {
+				id.FreeBytes = &free
+			}
 		}
 	}
 	c.describe(&id, c.Alerts())
@@ -125,7 +128,7 @@ func (c *Health) describe(id *api.ID, alerts []api.Alert) {
 	if !ok {
 		return
 	}
-	id.State, id.HeardSeconds = view.State, nil
+	id.State, id.Sick, id.HeardSeconds = view.State, view.Sick, nil
 	if id.FreeBytes == nil && view.State != api.PeerUnknown && view.Report.NodeError == "" && view.Report.Version != "" {
 		id.FreeBytes = &view.Report.FreeBytes
 	}

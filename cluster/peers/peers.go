@@ -1,6 +1,8 @@
 package peers
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -11,6 +13,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -44,6 +47,7 @@ type Deps struct {
 	Timeout      time.Duration                // limits a call to another peer
 	Wall         func() time.Time             // the wall clock
 	TrustClock   bool                         // use Wall at start unless the other peers agree on another time
+	Health       *sickness.Table              // says which members to avoid; optional
 	Logger       *slog.Logger
 }
 
@@ -51,7 +55,6 @@ type Deps struct {
 type Peers struct {
 	deps     Deps
 	agreed   agreedClock
-	timeouts recentTimeouts
 	doubts   atomic.Pointer[[]api.Doubt]
 	suspects atomic.Pointer[[]api.Doubt]
 
@@ -59,7 +62,10 @@ type Peers struct {
 }
 
 // New returns this peer's view of the cluster's members. It starts nothing.
-func New(deps Deps) *Peers { return &Peers{deps: deps} }
+func New(deps Deps) *Peers {
+	deps.Health = cmp.Or(deps.Health, new(sickness.Table))
+	return &Peers{deps: deps}
+}
 
 // Self returns this peer's ID.
 func (c *Peers) Self() peer.ID { return c.deps.Self }
@@ -110,7 +116,7 @@ func (c *Peers) Drained() []peer.ID {
 	return slices.DeleteFunc(c.Members(), func(id peer.ID) bool { return !c.Draining(id) })
 }
 
-// Reachable returns an error if a member is down or unresponsive, or a call to it timed out recently.
+// Reachable returns an error if a member is down or unresponsive, its disk is frozen, or a call to it timed out recently.
 func (c *Peers) Reachable(member peer.ID) error {
 	if view, ok := c.View(member); ok && view.State == api.PeerDown {
 		return api.Errorf(api.CodeUnavailable, "the peer has been down since %s: %s",
@@ -119,9 +125,12 @@ func (c *Peers) Reachable(member peer.ID) error {
 	if c.deps.Unresponsive != nil && c.deps.Unresponsive(member) {
 		return api.Errorf(api.CodeUnavailable, "the peer does not answer pings")
 	}
-	if since, timedOut := c.timeouts.get(member); timedOut {
+	if err := c.deps.Health.Err(member); err != nil && !errors.Is(err, sickness.ErrSlow) {
+		return err
+	}
+	if since, timedOut := c.deps.Health.FailedAt(member, sickness.Calls); timedOut {
 		return api.Errorf(api.CodeUnavailable, "a call to the peer timed out at %s, so it is skipped for %s from then",
-			since.UTC().Format(time.RFC3339), timeoutCooldown)
+			since.UTC().Format(time.RFC3339), sickness.Calls.Cooldown())
 	}
 	return nil
 }

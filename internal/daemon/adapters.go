@@ -137,6 +137,7 @@ func (d *Daemon) blockSources() blocktransfer.Peers {
 			return id
 		},
 		Holders:    d.holdersOfBlock,
+		Health:     d.health.Peers,
 		Stripes:    d.readStripes,
 		Uncoded:    d.isUncoded,
 		LostShards: d.lostShards,

@@ -48,6 +48,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/shard/decode"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/index"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
@@ -91,6 +92,7 @@ type Daemon struct {
 	metrics    *telemetry.Metrics
 	workers    *worker.Registry
 	memory     *share.Pool // for requests
+	health     *sickness.Local
 
 	// Run sets the remaining fields before it closes ready.
 	seams         Seams
@@ -177,6 +179,7 @@ func New(opts Options) (*Daemon, error) {
 		ready:      make(chan struct{}),
 		metrics:    telemetry.New(),
 		workers:    worker.NewRegistry(logger, opts.Seams.wall()),
+		health:     sickness.NewLocal(),
 		memory:     newRequestMemory(),
 		scratch:    scratch.NewDir(cmp.Or(opts.Seams.FS, vfs.Default), filepath.Join(opts.Dir, "scratch")),
 		keys:       swarm.NewKeyring(opts.Cluster.Keys()...),

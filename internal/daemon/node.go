@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/adopt"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
@@ -62,7 +63,6 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		Dir:             repository,
 		SwarmListen:     c.IPFSSwarm,
 		Announce:        c.IPFSAnnounce,
-		ClusterAnnounce: c.ClusterAnnounce,
 		Public:          c.IPFSPublic,
 		Provide:         node.Provide(c.IPFSProvide),
 		ProvideInterval: c.ProvideInterval,
@@ -80,6 +80,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		Lend: func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 			return sources().FromNode(ctx, node, wanted)
 		},
+		Cluster:            nodeseam.Cluster{Announce: c.ClusterAnnounce, Health: d.health.Peers},
 		Nearby:             func() []peer.ID { return sources().NearbyNodes() },
 		Elsewhere:          func() contract.Reading { return readSessions(sources())() },
 		Relay:              d.shardIndex,

@@ -112,6 +112,7 @@ func (d *Daemon) openLog(g *worker.Group) error {
 		Logs:      backend.Logs,
 		Stable:    backend.Stable,
 		FS:        d.seams.FS,
+		Health:    d.health,
 		Lead:      d.lead,
 		Logger:    logging.ForRaft(d.logger),
 	})
@@ -278,6 +279,7 @@ func (d *Daemon) openMonitor() {
 		Undialable:    undialable,
 		LeaderChanged: d.log.LeaderChanged,
 		Events:        monitor.Events{StateChanged: d.metrics.PeerState},
+		Health:        d.health,
 		Collect:       d.report,
 		Members:       d.members,
 		Logger:        d.loggerFor("monitor"),
@@ -288,6 +290,7 @@ func (d *Daemon) openMonitor() {
 			swarm.Cluster{Members: d.log.Members, Leader: d.log.Leader, View: d.monitor.Lookup, ConnectAll: d.opts.Config.ConnectAll})
 		d.alertSources = append(d.alertSources, d.addresses.Conditions)
 	}
+	d.connectHealth()
 	corruption := diskmonitor.Corruption{FS: d.seams.FS, Pinset: d.corruptPinset, Snapshots: d.log.Damaged}
 	d.alertSources = append(d.alertSources, d.membership.Conditions, corruption.Conditions, d.access().Conditions, d.settingsDrift)
 	if d.opts.Config.IPFSNode == "" { // an isolated external node still gets blocks through the peers
@@ -295,7 +298,7 @@ func (d *Daemon) openMonitor() {
 		d.alertSources = append(d.alertSources, isolation.Conditions)
 	}
 	if !d.opts.Seams.simulated() || d.seams.Embedded != nil {
-		d.disks = diskmonitor.New(d.opts.Config, d.opts.Dir, d.node, d.opts.reserve)
+		d.disks = diskmonitor.New(d.opts.Config, d.opts.Dir, d.node, d.opts.reserve, d.health)
 		d.alertSources = append(d.alertSources, d.disks.Conditions)
 	}
 	if d.seams.Embedded != nil {
@@ -318,6 +321,7 @@ func (d *Daemon) openCluster() (err error) {
 		Tracker:       indexedTracker{d.tracker, d.shardIndex, d.ReadMembers},
 		Node:          d.node,
 		Remote:        d.remote,
+		Health:        d.health.Peers,
 		Reads:         reads,
 		Operations:    d.remote,
 		Key:           d.opts.Identity.Key,
@@ -385,16 +389,12 @@ func (d *Daemon) openAdder() (err error) {
 	if err := d.scratch.Clear(); err != nil {
 		return err
 	}
-	probe := d.seams.Probe
-	if d.addresses != nil {
-		probe = d.addresses.Probe
-	}
 	d.unpinned = d.newUnpinned()
 	d.adder = adder.New(adder.Deps{
 		Self:       d.ID(),
 		Cluster:    d.cluster,
 		Open:       d.openDestination,
-		Probe:      probe,
+		Probe:      d.probe,
 		Lease:      d.node.Lease,
 		Block:      d.node.Block,
 		LocalBlock: d.node.LocalBlock,

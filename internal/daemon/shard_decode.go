@@ -15,6 +15,7 @@ import (
 func (d *Daemon) newDecoder() *decode.Decoder {
 	return decode.New(decode.Deps{
 		Self:       d.ID(),
+		Health:     d.health.Peers,
 		Pin:        d.state.Get,
 		LocalBlock: func(ctx context.Context, c cid.Cid) ([]byte, error) { return d.node.LocalBlock(ctx, c) },
 		Peers:      func() decode.Peers { return d.blockSources() },

@@ -26,7 +26,7 @@ func (p Peers) Gather(ctx context.Context, wanted []cid.Cid, pins []api.Cid, del
 	}
 	up, certain := p.Up()
 	missing := slices.Clone(wanted)
-	for _, from := range slices.Concat(searchOrder(up, holders, p.nearby(func(r *api.PeerReport) peer.ID { return r.Peer }), "")...) {
+	for _, from := range slices.Concat(p.searchOrder(up, holders, "")...) {
 		if len(missing) == 0 {
 			break
 		}

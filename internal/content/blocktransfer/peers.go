@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 // Peers fetches blocks from the other members.
@@ -35,6 +36,8 @@ type Peers struct {
 	Uncoded func(cid.Cid) bool
 	// LostShards, if set, lists unavailable shards that may have a block below root.
 	LostShards func(c, root cid.Cid) string
+	// Health, if set, says which peers to ask last.
+	Health *sickness.Table
 	// Root, if defined, is the root of what sessions read. Otherwise their first block is.
 	Root cid.Cid
 	// Zone is this peer's zone. Unless it is the zero value, View must return the members' reports.
@@ -96,6 +99,9 @@ func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.B
 				continue
 			}
 			tried := r.last()
+			if len(q.missing) == len(wanted) && r.peers.avoids(tried) {
+				tried = "" // search once per request for a better source
+			}
 			if tried != "" && (q.lost == nil || q.elsewhere) {
 				for b, err := range r.peers.fetch(ctx, tried, slices.Clone(q.missing)) {
 					if err != nil || !q.emit(b) {

@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 // groupTimeout is how long a search waits for a group of peers before it also asks the next.
@@ -20,12 +21,17 @@ const groupTimeout = 500 * time.Millisecond
 
 // searchOrder divides the peers into the groups that a search asks in turn: one holder, the other
 // holders, and the peers that are not holders, each time those nearby first. A peer in tried, which
-// has just failed to supply the block, comes last.
-func searchOrder(up, holders, nearby []peer.ID, tried peer.ID) [][]peer.ID {
-	var nearHolders, farHolders, near, rest []peer.ID
+// has just failed to supply the block, comes last. Avoided peers follow the others of their kind.
+func (p Peers) searchOrder(up, holders []peer.ID, tried peer.ID) [][]peer.ID {
+	nearby := p.nearby(func(r *api.PeerReport) peer.ID { return r.Peer })
+	var nearHolders, farHolders, avoidedHolders, near, rest, avoided []peer.ID
 	for _, i := range rand.Perm(len(up)) {
 		id := up[i]
-		switch holds, isNear := slices.Contains(holders, id), slices.Contains(nearby, id); {
+		switch holds, isNear, avoid := slices.Contains(holders, id), slices.Contains(nearby, id), p.avoids(id); {
+		case avoid && holds && id != tried:
+			avoidedHolders = append(avoidedHolders, id)
+		case avoid:
+			avoided = append(avoided, id)
 		case id == tried, !holds && !isNear:
 			rest = append(rest, id)
 		case !holds:
@@ -40,8 +46,12 @@ func searchOrder(up, holders, nearby []peer.ID, tried peer.ID) [][]peer.ID {
 		nearHolders, farHolders = farHolders, nil
 	}
 	one := min(1, len(nearHolders))
-	groups := [][]peer.ID{nearHolders[:one], nearHolders[one:], farHolders, near, rest}
+	groups := [][]peer.ID{nearHolders[:one], nearHolders[one:], farHolders, avoidedHolders, near, rest, avoided}
 	return slices.DeleteFunc(groups, func(group []peer.ID) bool { return len(group) == 0 })
+}
+
+func (p Peers) avoids(id peer.ID) bool {
+	return p.Health != nil && p.Health.Avoids(id, sickness.Blocks)
 }
 
 // answer is a peer's reply to a search.
@@ -55,7 +65,7 @@ type answer struct {
 func (p Peers) search(ctx context.Context, c cid.Cid, holders []peer.ID, tried peer.ID) (blocks.Block, peer.ID, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	up, all := p.Up()
-	groups := searchOrder(up, holders, p.nearby(func(r *api.PeerReport) peer.ID { return r.Peer }), tried)
+	groups := p.searchOrder(up, holders, tried)
 	answers := make(chan answer, len(up))
 	var asked sync.WaitGroup
 	defer asked.Wait()

@@ -29,12 +29,13 @@ const (
 
 // checkLinks sends one round's pings in goroutines of pings, and updates the list of cut links.
 func (b *AddressBook) checkLinks(ctx context.Context, links []memberLink, round int, pings *sync.WaitGroup) {
+	ids := make([]peer.ID, len(links))
+	for i, l := range links {
+		ids[i] = l.member.ID
+	}
+	b.measureLoss(ctx, ids, pings)
 	var neighbours map[peer.ID]bool
 	if round%idleCheckRounds == 0 {
-		ids := make([]peer.ID, len(links))
-		for i, l := range links {
-			ids[i] = l.member.ID
-		}
 		neighbours = ring.Neighbours(b.self, ids)
 	}
 	var cut []api.Condition

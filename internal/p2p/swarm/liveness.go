@@ -29,7 +29,10 @@ const (
 
 // signs records whether the members that were pinged have sent anything since. The zero value is
 // ready to use.
-type signs struct{ states sync.Map } // peer.ID to *atomic.Int32
+type signs struct {
+	states sync.Map // peer.ID to *atomic.Int32
+	loss   lossMeter
+}
 
 // hear records that data has arrived from a peer.
 func (s *signs) hear(id peer.ID) {

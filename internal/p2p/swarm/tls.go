@@ -111,7 +111,11 @@ func (t *timelessTLS) secure(ctx context.Context, raw net.Conn, other peer.ID, s
 			state = network.ConnectionState{StreamMultiplexer: protocol.ID(muxer), UsedEarlyMuxerNegotiation: true}
 		}
 	}
-	return &secureConn{Conn: conn, below: below, self: t.self, other: id, key: key, state: state, signs: t.signs}, nil
+	secured := &secureConn{Conn: conn, below: below, self: t.self, other: id, key: key, state: state, signs: t.signs}
+	if t.signs != nil {
+		t.signs.loss.track(secured, below.bare)
+	}
+	return secured, nil
 }
 
 // secureConn implements sec.SecureConn.
@@ -151,6 +155,9 @@ func (c *secureConn) Write(p []byte) (int, error) {
 
 // Close sends the TLS close alert, unless it has to interrupt a write.
 func (c *secureConn) Close() error {
+	if c.signs != nil {
+		c.signs.loss.forget(c)
+	}
 	if !c.writing.TryLock() {
 		return c.below.Close()
 	}

@@ -46,6 +46,9 @@ func (a *absence) sample(views []api.PeerView) (lost map[peer.ID]bool, allUp tim
 		a.last = now
 	}
 	for _, view := range views {
+		if view.Sick != nil { // fetches avoid it, so their failure says little about its blocks
+			a.last = now
+		}
 		if view.State == api.PeerUp || view.State == api.PeerSuspect {
 			continue
 		}

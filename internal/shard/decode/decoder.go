@@ -1,6 +1,7 @@
 package decode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -13,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 const (
@@ -36,7 +38,7 @@ type Peers interface {
 	Search(ctx context.Context, c cid.Cid, holders []peer.ID) (blocks.Block, peer.ID, error)
 }
 
-// Deps are the dependencies of a Decoder. All are required.
+// Deps are the dependencies of a Decoder. All but Health are required.
 type Deps struct {
 	Self       peer.ID
 	Pin        func(cid.Cid) (api.Pin, bool, error)
@@ -44,12 +46,14 @@ type Deps struct {
 	Peers      func() Peers
 	// Name returns how errors refer to a peer.
 	Name func(peer.ID) string
+	// Health says which peers not to wait for, and is told of those that keep a read waiting.
+	Health *sickness.Table
 }
 
 // Decoder has what the reads of one peer share. It is safe for concurrent use.
 type Decoder struct {
 	deps       Deps
-	slow       slowPeers
+	latency    latency
 	stripes    cache[api.Cid, *opening] // by first shard
 	blocks     cache[blockKey, *arrival]
 	requesting sync.Mutex // makes concurrent reads divide their common blocks into few requests
@@ -58,9 +62,14 @@ type Decoder struct {
 
 // New returns a Decoder.
 func New(deps Deps) *Decoder {
+	deps.Health = cmp.Or(deps.Health, new(sickness.Table))
 	d := &Decoder{deps: deps, rebuilding: make(chan struct{}, maxRebuilding)}
 	d.stripes.maxAge, d.blocks.maxAge = stripeAge, blockAge
 	return d
+}
+
+func (d *Decoder) avoids(id peer.ID) bool {
+	return id != d.deps.Self && d.deps.Health.Avoids(id, sickness.Blocks)
 }
 
 func (d *Decoder) holders(shard api.Cid) []peer.ID {
@@ -87,7 +96,7 @@ func (d *Decoder) search(ctx context.Context, c cid.Cid, holders []peer.ID) ([]b
 	if data, err := d.deps.LocalBlock(ctx, c); err == nil {
 		return data, d.deps.Self, nil
 	}
-	b, from, err := d.deps.Peers().Search(ctx, c, slices.DeleteFunc(holders, d.slow.has))
+	b, from, err := d.deps.Peers().Search(ctx, c, slices.DeleteFunc(holders, d.avoids))
 	if err != nil {
 		return nil, "", err
 	}

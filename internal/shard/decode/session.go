@@ -143,7 +143,7 @@ func (r *reading) read(ctx context.Context, from *Stripe) {
 // needs no manifests.
 func (d *Decoder) Block(ctx context.Context, c cid.Cid, shards []api.Cid, direct func(context.Context) (blocks.Block, error)) (found blocks.Block, _ error) {
 	if !slices.ContainsFunc(d.stripesOf(shards), func(s api.Stripe) bool { return d.stripes.get(s.Shards[0]) != nil }) {
-		brief, cancel := context.WithTimeout(ctx, d.slow.patience())
+		brief, cancel := context.WithTimeout(ctx, d.latency.patience())
 		defer cancel()
 		if b, err := direct(brief); err == nil {
 			return b, nil

@@ -10,6 +10,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -88,7 +89,7 @@ func (t *transfer) beginWindow(ctx context.Context) (context.Context, func()) {
 
 func (t *transfer) noteSlow() {
 	for position, sources := range t.sources {
-		t.slow[position] = slices.ContainsFunc(sources, t.decoder.slow.has)
+		t.slow[position] = slices.ContainsFunc(sources, t.decoder.avoids)
 	}
 }
 
@@ -159,7 +160,7 @@ func (t *transfer) fetch(ctx context.Context, b batch, sources []peer.ID) {
 		for wanted := range slices.Chunk(b.order, maxRequest) {
 			if err := t.fetchFrom(ctx, source, wanted, b.pending); err != nil {
 				if ctx.Err() == nil {
-					t.decoder.slow.add(source)
+					t.decoder.deps.Health.Failed(source, sickness.Blocks)
 				}
 				break
 			}
@@ -172,10 +173,11 @@ func (t *transfer) fetch(ctx context.Context, b batch, sources []peer.ID) {
 }
 
 func (t *transfer) fetchFrom(ctx context.Context, source peer.ID, wanted []cid.Cid, pending map[cid.Cid]*arrival) error {
-	slow, last, remote := &t.decoder.slow, time.Now(), source != t.decoder.deps.Self
-	silence := time.AfterFunc(slow.patience(), func() {
+	health, latency := t.decoder.deps.Health, &t.decoder.latency
+	last, remote := time.Now(), source != t.decoder.deps.Self
+	silence := time.AfterFunc(latency.patience(), func() {
 		if t.interactive && remote {
-			slow.add(source)
+			health.Failed(source, sickness.Blocks)
 		}
 	})
 	defer silence.Stop()
@@ -190,9 +192,10 @@ func (t *transfer) fetchFrom(ctx context.Context, source peer.ID, wanted []cid.C
 			return err
 		}
 		if remote {
-			slow.delivered(source, time.Since(last))
+			health.Answered(source, sickness.Blocks)
+			latency.delivered(time.Since(last))
 			last = time.Now()
-			silence.Reset(slow.patience())
+			silence.Reset(latency.patience())
 			t.receivedBlocks.Add(1)
 			t.receivedBytes.Add(uint64(len(block.RawData())))
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -25,6 +26,7 @@ import (
 )
 
 const (
+	testFile      = "write-test"
 	checkInterval = 10 * time.Second
 	// diskInterval is how often the node checks its disks. With the peer's reports, an unmounted disk is
 	// an alert within a few seconds.
@@ -52,6 +54,8 @@ type Monitor struct {
 	space      func(path string) (free, total uint64, err error)
 	noInodes   func(path string) bool
 	write      func(dir string) error
+	probe      []func(dir string) error // the steps of a timed write
+	health     *sickness.Local
 	reserve    *reserve.Reserve // on the disk of dir; may be nil
 	alerts     atomic.Pointer[[]api.Condition]
 }
@@ -69,7 +73,7 @@ type diskNode interface {
 }
 
 // New returns a Monitor for the peer in dir; Run starts it. The disk reserve r may be nil.
-func New(c config.Config, dir string, n Node, r *reserve.Reserve) *Monitor {
+func New(c config.Config, dir string, n Node, r *reserve.Reserve, health *sickness.Local) *Monitor {
 	m := &Monitor{
 		dir:        dir,
 		storageMax: uint64(c.IPFSStorageMax),
@@ -78,6 +82,8 @@ func New(c config.Config, dir string, n Node, r *reserve.Reserve) *Monitor {
 		space:      reserve.DiskSpace,
 		noInodes:   reserve.OutOfInodes,
 		write:      func(dir string) error { return reserve.RetryIfFull(r.Release, func() error { return tryWrite(dir) }) },
+		probe:      []func(string) error{touch, syncDir},
+		health:     health,
 		reserve:    r,
 	}
 	if c.IPFSNode == "" {
@@ -95,6 +101,7 @@ func New(c config.Config, dir string, n Node, r *reserve.Reserve) *Monitor {
 // before Run.
 func (m *Monitor) MeasureOn(fs vfs.FS) {
 	m.noInodes, m.write = func(string) bool { return false }, func(string) error { return nil }
+	m.probe = []func(string) error{func(dir string) error { return fs.RemoveAll(fs.PathJoin(dir, testFile)) }}
 	m.space = func(path string) (free, total uint64, err error) {
 		usage, err := fs.GetDiskUsage(path)
 		return usage.AvailBytes, usage.TotalBytes, err
@@ -150,6 +157,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 			m.disks.CheckDisks()
 		}
 	})
+	disks.Go(func() { m.timeWrites(ctx) })
 	worker.Every(ctx, checkInterval, func(ctx context.Context) error {
 		found := m.check(ctx)
 		m.alerts.Store(&found)
@@ -298,7 +306,7 @@ func (m *Monitor) limitingDir() (dir string, isDatabase bool) {
 
 // tryWrite writes and removes a file, to detect a read-only file system before a real write fails.
 func tryWrite(dir string) error {
-	path := filepath.Join(dir, "write-test")
+	path := filepath.Join(dir, testFile)
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err

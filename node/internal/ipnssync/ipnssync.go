@@ -21,6 +21,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/routing"
+
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 const (
@@ -51,6 +53,7 @@ type Cluster struct {
 	// Lookup returns the newest record of a name that the node's routing finds.
 	Lookup func(ctx context.Context, name string) ([]byte, error)
 	Wall   func() time.Time // the cluster's agreed time; may be nil
+	Health *sickness.Table  // the members that the DHT skips; may be nil
 	Logger *slog.Logger
 }
 

@@ -2,6 +2,7 @@ package ipnssync
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/routing"
 
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -41,7 +43,7 @@ func (n *Names) Option(network libp2p.RoutingOption) libp2p.RoutingOption {
 		if n.members, err = newRouter(n.cluster, args); err != nil || network == nil {
 			return n.members, err
 		}
-		n.dhtHost = &dhtHost{Host: args.Host, isMember: n.cluster.Has}
+		n.dhtHost = &dhtHost{Host: args.Host, isMember: n.cluster.Has, health: cmp.Or(n.cluster.Health, new(sickness.Table))}
 		args.Host = n.dhtHost
 		router, err := network(args)
 		n.network = router

@@ -12,14 +12,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	p2pprotocol "github.com/libp2p/go-libp2p/core/protocol"
+
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
-const (
-	// silenceLimit is how long a member may take to answer a request or a dial before the DHT skips it.
-	silenceLimit = 2 * time.Second
-	// skipTime is how long it is then skipped, unless it answers or connects again.
-	skipTime = 30 * time.Second
-)
+// silenceLimit is how long a member may take to answer a request or a dial before the DHT skips it.
+const silenceLimit = 2 * time.Second
 
 var errSilent = errors.New("the member does not respond")
 
@@ -28,13 +26,16 @@ var errSilent = errors.New("the member does not respond")
 type dhtHost struct {
 	host.Host
 	isMember func(peer.ID) bool
-	silent   sync.Map // peer.ID to the time.Time of its last timeout
+	health   *sickness.Table
 }
 
+// skips reports whether a member is avoided. A new connection ends a failure.
 func (h *dhtHost) skips(id peer.ID) bool {
-	at, found := h.silent.Load(id)
-	return found && time.Since(at.(time.Time)) < skipTime &&
-		!slices.ContainsFunc(h.Network().ConnsToPeer(id), func(c network.Conn) bool { return c.Stat().Opened.After(at.(time.Time)) })
+	at, failed := h.health.FailedAt(id, sickness.Routing)
+	if failed && slices.ContainsFunc(h.Network().ConnsToPeer(id), func(c network.Conn) bool { return c.Stat().Opened.After(at) }) {
+		h.health.Answered(id, sickness.Routing)
+	}
+	return h.health.Avoids(id, sickness.Routing)
 }
 
 // try makes a call to a member, and records whether it timed out. If so, it ends the DHT's open requests.
@@ -44,12 +45,12 @@ func (h *dhtHost) try(ctx context.Context, id peer.ID, call func(context.Context
 	defer cancel()
 	err := call(ctx)
 	if err == nil {
-		h.silent.Delete(id)
+		h.health.Answered(id, sickness.Routing)
 	}
 	if err == nil || time.Now().Before(deadline) {
 		return err
 	}
-	h.silent.Store(id, time.Now())
+	h.health.Failed(id, sickness.Routing)
 	for _, conn := range h.Network().ConnsToPeer(id) {
 		for _, s := range conn.GetStreams() {
 			if strings.Contains(string(s.Protocol()), "/kad/") {

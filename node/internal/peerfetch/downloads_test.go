@@ -110,7 +110,7 @@ func runHolders(t *testing.T, blockTime time.Duration, holders ...*fakeHolder) i
 	var ids []peer.ID
 	for i, h := range holders {
 		ids = append(ids, peer.ID(fmt.Sprint(100+i)))
-		g.holders[ids[i]], h.group, h.downloads = h, g, NewDownloads(NewMembers(new(fakeMembers).ask, nil), h.ask, h.rate)
+		g.holders[ids[i]], h.group, h.downloads = h, g, NewDownloads(NewMembers(new(fakeMembers).ask, nil, nil), h.ask, h.rate)
 	}
 	var fetches sync.WaitGroup
 	for id, h := range g.holders {
@@ -193,7 +193,7 @@ func TestOneDownloader(t *testing.T) {
 func TestStateMayWaitBehindBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, cids := makeBlocks(1)
-		m := NewMembers(new(fakeMembers).ask, nil)
+		m := NewMembers(new(fakeMembers).ask, nil, nil)
 		late := func(ctx context.Context, id peer.ID, _ api.FetchQuery) (api.FetchState, error) {
 			for range 6 {
 				time.Sleep(stateTimeout / 2)

@@ -1,6 +1,7 @@
 package peerfetch
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"math/rand/v2"
@@ -11,6 +12,8 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 // RequestFunc requests blocks from the member that runs the given IPFS node. It yields those that
@@ -28,10 +31,8 @@ const (
 	// waits up to slotTimeout and then skips the member.
 	requestsPerMember = 16
 	slotTimeout       = 5 * time.Second
-	// blockTimeout is how long a member may take per block. A member that times out or fails is avoided
-	// for failureBackoff.
-	blockTimeout   = 15 * time.Second
-	failureBackoff = 2 * time.Minute
+	// blockTimeout is how long a member may take per block. A member that times out or fails is avoided.
+	blockTimeout = 15 * time.Second
 	// firstBlockTimeout is how long a request may go without its first block before cancelling it
 	// counts as a failure of the member.
 	firstBlockTimeout = time.Second
@@ -46,15 +47,15 @@ const (
 	readerTimeout = 30 * time.Second
 )
 
-// Members tracks which cluster members are failing or slow, across all fetches. It is safe for
+// Members tracks the requests to the cluster members and their rates, across all fetches. It is safe for
 // concurrent use.
 type Members struct {
 	request RequestFunc
 	nearby  func() []peer.ID
+	health  *sickness.Table
 
 	mu    sync.Mutex
 	last  peer.ID               // the member that most recently supplied a block without being asked as a holder, or ""
-	avoid map[peer.ID]time.Time // failed members, with the end of their backoff
 	slow  map[peer.ID]time.Time // members left to bitswap, with the end of their backoff
 	links map[peer.ID]*link
 }
@@ -74,14 +75,16 @@ type link struct {
 
 // NewMembers returns a Members whose sources fetch blocks by calling request. If request is nil it
 // returns nil, which is valid and has no sources. nearby, which may be nil, returns the nodes to prefer.
-func NewMembers(request RequestFunc, nearby func() []peer.ID) *Members {
+// health, which may be nil, has those to avoid.
+func NewMembers(request RequestFunc, nearby func() []peer.ID, health *sickness.Table) *Members {
 	if request == nil {
 		return nil
 	}
 	if nearby == nil {
 		nearby = func() []peer.ID { return nil }
 	}
-	return &Members{request: request, nearby: nearby, avoid: map[peer.ID]time.Time{}, slow: map[peer.ID]time.Time{}, links: map[peer.ID]*link{}}
+	return &Members{request: request, nearby: nearby, health: cmp.Or(health, new(sickness.Table)),
+		slow: map[peer.ID]time.Time{}, links: map[peer.ID]*link{}}
 }
 
 // Source returns a Source for the blocks of one pin or batch, or nil if no member is usable. all
@@ -102,14 +105,14 @@ func (m *Members) Source(receiver peer.ID, holders, all []peer.ID, allowSlow boo
 	defer m.mu.Unlock()
 	s := &Source{members: m, allowSlow: allowSlow, slots: make(chan struct{}, requestsPerSource)}
 	for _, id := range preferred {
-		if len(s.candidates) < maxHolders && !time.Now().Before(m.avoid[id]) {
+		if len(s.candidates) < maxHolders && !m.avoids(id) {
 			s.candidates = append(s.candidates, &candidate{node: id, holder: true, preferred: true})
 		}
 	}
 	var others []peer.ID
 	for _, i := range rand.Perm(len(all)) {
 		switch id := all[i]; {
-		case slices.Contains(preferred, id), time.Now().Before(m.avoid[id]), !allowSlow && time.Now().Before(m.slow[id]):
+		case slices.Contains(preferred, id), m.avoids(id), !allowSlow && time.Now().Before(m.slow[id]):
 		case len(s.candidates) < maxHolders && slices.Contains(holders, id):
 			s.candidates = append(s.candidates, &candidate{node: id, holder: true})
 		default:
@@ -200,12 +203,8 @@ func (m *Members) sinceLastBlock(id peer.ID) time.Duration {
 	return time.Since(l.latest)
 }
 
-// avoids reports whether a member has failed within failureBackoff.
-func (m *Members) avoids(id peer.ID) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return time.Now().Before(m.avoid[id])
-}
+// avoids reports whether a member is sick or has failed recently. Search still asks it.
+func (m *Members) avoids(id peer.ID) bool { return m.health.Avoids(id, sickness.Blocks) }
 
 func (m *Members) recordResult(id peer.ID, supplied, failed bool) {
 	m.mu.Lock()
@@ -213,8 +212,8 @@ func (m *Members) recordResult(id peer.ID, supplied, failed bool) {
 	if supplied {
 		m.last = id
 	}
-	if until := time.Now().Add(failureBackoff); failed && until.After(m.avoid[id]) {
-		m.avoid[id] = until
+	if failed {
+		m.health.Failed(id, sickness.Blocks)
 	}
 }
 

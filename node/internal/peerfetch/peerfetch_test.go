@@ -14,6 +14,8 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 // fakeMembers are members with their blocks. A failing one sends a single block first.
@@ -66,7 +68,7 @@ func get(t *testing.T, s *Source, wanted []cid.Cid) (n int) {
 func TestSeveralHolders(t *testing.T) {
 	all, cids := makeBlocks(10)
 	w := &fakeMembers{has: map[peer.ID][]blocks.Block{"a": all[:4], "b": all[2:9], "c": nil}, broke: map[peer.ID]bool{"a": true}}
-	s := NewMembers(w.ask, nil).Source("", []peer.ID{"c", "a", "b"}, []peer.ID{"a", "b", "c"}, false)
+	s := NewMembers(w.ask, nil, nil).Source("", []peer.ID{"c", "a", "b"}, []peer.ID{"a", "b", "c"}, false)
 	if got := get(t, s, cids); got != 8 { // 0 of a, and 2 to 8 of b
 		t.Errorf("%d blocks came", got)
 	}
@@ -80,7 +82,7 @@ func TestSeveralHolders(t *testing.T) {
 func TestContentElsewhere(t *testing.T) {
 	all, cids := makeBlocks(2)
 	w := &fakeMembers{has: map[peer.ID][]blocks.Block{"z": all}}
-	m, others := NewMembers(w.ask, nil), []peer.ID{"x", "y", "z"}
+	m, others := NewMembers(w.ask, nil, nil), []peer.ID{"x", "y", "z"}
 	for range 1000 {
 		if get(t, m.Source("", []peer.ID{"x"}, others, false), cids) == 2 {
 			break
@@ -95,7 +97,7 @@ func TestContentElsewhere(t *testing.T) {
 
 // There is no source without usable members.
 func TestNoMembers(t *testing.T) {
-	if NewMembers(nil, nil).Source("", nil, []peer.ID{"x"}, false) != nil || NewMembers((&fakeMembers{}).ask, nil).Source("", []peer.ID{"x"}, nil, false) != nil {
+	if NewMembers(nil, nil, nil).Source("", nil, []peer.ID{"x"}, false) != nil || NewMembers((&fakeMembers{}).ask, nil, nil).Source("", []peer.ID{"x"}, nil, false) != nil {
 		t.Error("a source of nobody")
 	}
 }
@@ -104,7 +106,7 @@ func TestNoMembers(t *testing.T) {
 func TestAbandonedRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all, cids := makeBlocks(3)
-		s := NewMembers((&fakeMembers{has: map[peer.ID][]blocks.Block{"a": all}}).ask, nil).Source("", nil, []peer.ID{"a"}, false)
+		s := NewMembers((&fakeMembers{has: map[peer.ID][]blocks.Block{"a": all}}).ask, nil, nil).Source("", nil, []peer.ID{"a"}, false)
 		ctx, cancel := context.WithCancel(t.Context())
 		for range 2 * requestsPerSource {
 			if _, err := s.GetBlocks(ctx, cids); err != nil {
@@ -126,9 +128,9 @@ func TestAvoided(t *testing.T) {
 				return w.ask(ctx, node, wanted)
 			}
 			return func(func(blocks.Block, error) bool) { <-ctx.Done() }
-		}, nil)
+		}, nil, nil)
 		holders := []peer.ID{"hangs", "good"}
-		for len(m.avoid) == 0 { // until that member is tried first
+		for !m.avoids("hangs") { // until that member is tried first
 			if got := get(t, m.Source("", holders, holders, false), cids); got != len(all) {
 				t.Fatalf("%d blocks came", got)
 			}
@@ -136,7 +138,7 @@ func TestAvoided(t *testing.T) {
 		if s := m.Source("", holders, holders, false); len(s.candidates) != 1 {
 			t.Errorf("asked are %d", len(s.candidates))
 		}
-		time.Sleep(2 * failureBackoff)
+		time.Sleep(sickness.Blocks.Cooldown())
 		if s := m.Source("", holders, holders, false); len(s.candidates) != 2 {
 			t.Errorf("later asked are %d", len(s.candidates))
 		}
@@ -163,7 +165,7 @@ func TestSlowLink(t *testing.T) {
 						}
 					}
 				}
-			}, nil)
+			}, nil, nil)
 			holders := []peer.ID{"a"}
 			_, cids := makeBlocks(max(was.blocks, 300))
 			if got := get(t, m.Source("", nil, holders, false), cids); got > was.blocks || got < was.blocks-2 {
@@ -190,7 +192,7 @@ func TestNearbyHolderIsPreferred(t *testing.T) {
 		m := NewMembers(func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 			time.Sleep(2 * rateWindow)
 			return w.ask(ctx, node, wanted)
-		}, func() []peer.ID { return []peer.ID{"near"} })
+		}, func() []peer.ID { return []peer.ID{"near"} }, nil)
 		for range 10 {
 			if got := get(t, m.Source("", holders, holders, false), cids); got != len(cids) {
 				t.Fatalf("%d blocks came", got)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestReceiverIsAskedFirst(t *testing.T) {
-	m := NewMembers(new(fakeMembers).ask, func() []peer.ID { return []peer.ID{"near", "near holder"} })
+	m := NewMembers(new(fakeMembers).ask, func() []peer.ID { return []peer.ID{"near", "near holder"} }, nil)
 	m.recordResult("failed", false, true)
 	for c, want := range map[[2]peer.ID]bool{{"far", "far holder"}: true, {"near", "near holder"}: true,
 		{"far", "near holder"}: false, {"failed", "far holder"}: false, {"", "far holder"}: false} {
@@ -23,7 +23,7 @@ func TestReceiverIsAskedFirst(t *testing.T) {
 func TestLastReceiverIsRemembered(t *testing.T) {
 	all, cids := makeBlocks(3)
 	w := &fakeMembers{has: map[peer.ID][]blocks.Block{"receiver": all, "holder": all[1:2]}}
-	m, members := NewMembers(w.ask, nil), []peer.ID{"holder", "receiver", "a", "b", "c", "d", "e", "f"}
+	m, members := NewMembers(w.ask, nil, nil), []peer.ID{"holder", "receiver", "a", "b", "c", "d", "e", "f"}
 	for i, receiver := range []peer.ID{"receiver", "", ""} {
 		get(t, m.Source(receiver, members[:1], members, false), cids[i:i+1])
 	}
@@ -36,7 +36,7 @@ func TestLastReceiverIsRemembered(t *testing.T) {
 func TestWrongReceiverDoesNotHideTheLastSupplier(t *testing.T) {
 	all, cids := makeBlocks(1)
 	w := &fakeMembers{has: map[peer.ID][]blocks.Block{"supplier": all}}
-	m := NewMembers(w.ask, nil)
+	m := NewMembers(w.ask, nil, nil)
 	m.recordResult("supplier", true, false)
 	get(t, m.Source("receiver", nil, []peer.ID{"receiver", "supplier", "a", "b"}, false), cids)
 	if !slices.Equal(w.asked, []peer.ID{"receiver", "supplier"}) {

@@ -46,7 +46,7 @@ func TestSearchesShareRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, cids := makeBlocks(1000)
 		w, all := &fakeMembers{}, []peer.ID{"a", "b", "c"}
-		for i, found := range searchEach(t.Context(), NewMembers(w.delayed(cid.Undef), nil), all, cids) {
+		for i, found := range searchEach(t.Context(), NewMembers(w.delayed(cid.Undef), nil, nil), all, cids) {
 			if !found.Denied {
 				t.Fatalf("search %d: %+v", i, found)
 			}
@@ -69,7 +69,7 @@ func TestSearchesKeepTheirOwnResults(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := &fakeMembers{has: map[peer.ID][]blocks.Block{"b": stored[:3]}}
-			for i, found := range searchEach(t.Context(), NewMembers(w.delayed(c.bad), nil), c.all, cids) {
+			for i, found := range searchEach(t.Context(), NewMembers(w.delayed(c.bad), nil, nil), c.all, cids) {
 				want := Finding{Denied: cids[i] != c.bad && !slices.Contains(c.all, "frozen")}
 				if i < 3 {
 					want = Finding{Block: stored[i], From: "b"}
@@ -88,7 +88,7 @@ func TestSearchAmongOthers(t *testing.T) {
 		for _, patience := range []time.Duration{time.Microsecond, time.Minute} {
 			synctest.Test(t, func(t *testing.T) {
 				stored, cids := makeBlocks(3)
-				m := NewMembers((&fakeMembers{has: map[peer.ID][]blocks.Block{"b": stored[2:]}}).delayed(cid.Undef), nil)
+				m := NewMembers((&fakeMembers{has: map[peer.ID][]blocks.Block{"b": stored[2:]}}).delayed(cid.Undef), nil, nil)
 				ctx, cancel := context.WithTimeout(t.Context(), patience)
 				defer cancel()
 				var searches sync.WaitGroup
@@ -123,7 +123,7 @@ func TestSearchRequestsAreBounded(t *testing.T) {
 			for i := range 39 {
 				all = append(all, peer.ID(fmt.Sprint(i)))
 			}
-			m := NewMembers(w.delayed(cid.Undef), nil)
+			m := NewMembers(w.delayed(cid.Undef), nil, nil)
 			var searches sync.WaitGroup
 			for i := range cids {
 				searches.Go(func() {
@@ -164,7 +164,7 @@ func TestSearchReadsFewBlocks(t *testing.T) {
 					}
 				}
 			}
-		}, nil)
+		}, nil, nil)
 		var searches sync.WaitGroup
 		for wanted := range slices.Chunk(cids, 100) {
 			searches.Go(func() {

@@ -1,0 +1,29 @@
+package daemon
+
+import (
+	"context"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// connectHealth gives d.health its sources, once the log and the address book exist.
+func (d *Daemon) connectHealth() {
+	d.health.Members = d.log.Members
+	if d.addresses != nil {
+		d.health.Links = d.addresses.Loss
+		d.health.Peers.UsePings(d.addresses.Unresponsive)
+	}
+}
+
+// probe returns an error if a destination of an add is sick or does not respond.
+func (d *Daemon) probe(ctx context.Context, id peer.ID) error {
+	switch err := d.health.Peers.Err(id); {
+	case err != nil:
+		return err
+	case d.addresses != nil:
+		return d.addresses.Probe(ctx, id)
+	case d.seams.Probe != nil:
+		return d.seams.Probe(ctx, id)
+	}
+	return nil
+}

@@ -1,0 +1,79 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
+)
+
+// The limits allow for a busy machine. The simulation and the benchmarks check the times.
+func TestSickPeerIsNamedAndAvoided(t *testing.T) {
+	t.Parallel()
+	start := func(t *testing.T, disks bool) (leader *fixture.Peer, followers []*fixture.Peer) {
+		t.Parallel()
+		d := fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), Bare: true, Disks: disks,
+			Env: []string{"CLUSTER_REPLICATION_MIN=2", "CLUSTER_RAFT_HEARTBEAT_TIMEOUT=1s"}})
+		awaitPeerList(t, d.Peers[0], "three voters", func(list string) bool { return !strings.Contains(list, "learner") })
+		return leaderAndFollowers(t, d)
+	}
+	t.Run("the leader's disk freezes", func(t *testing.T) {
+		leader, followers := start(t, true)
+		leader.FreezeDisk()
+		began := time.Now()
+		followers[0].Shell("echo first >f; timeout 50 sh -c 'until cluster-ctl add --allocations " + leader.ID.String() + " f; do :; done'")
+		t.Logf("an add to the frozen peer took %.1f s", time.Since(began).Seconds())
+		wantSickAndAvoided(t, followers[0], leader, "disk of "+leader.Dir)
+		leader.ThawDisk()
+		eventually(t, time.Minute, "the peer is ready again", leader.REST.Ready)
+	})
+	t.Run("a follower loses packets", func(t *testing.T) {
+		leader, followers := start(t, false)
+		followers[0].Lose(0.2)
+		wantSickAndAvoided(t, leader, followers[0], "lose packets")
+	})
+}
+
+func awaitPeerList(t *testing.T, at *fixture.Peer, what string, holds func(list string) bool) {
+	t.Helper()
+	eventually(t, time.Minute, what, func(ctx context.Context) error {
+		if list, err := at.Try(ctx, "cluster-ctl", "peers", "ls"); err != nil || !holds(list) {
+			pause(ctx, 500*time.Millisecond)
+			return fmt.Errorf("%s (%v)", list, err)
+		}
+		return nil
+	})
+}
+
+func wantSickAndAvoided(t *testing.T, through, sick *fixture.Peer, cause string) {
+	t.Helper()
+	began := time.Now()
+	awaitPeerList(t, through, "one sick peer", func(list string) bool {
+		return strings.Count(list, "SICK") == 1 && strings.Contains(list, cause)
+	})
+	t.Logf("named after %.1f s", time.Since(began).Seconds())
+	awaitHealthText(t, through, cause)
+	eventually(t, time.Minute, "the peer is unready", func(ctx context.Context) error {
+		if out, err := sick.Try(ctx, "cluster-ctl", "health", "ready"); err == nil || !strings.Contains(out+err.Error(), cause) {
+			pause(ctx, 500*time.Millisecond)
+			return fmt.Errorf("%s (%v)", out, err)
+		}
+		return nil
+	})
+	for i := range 8 {
+		root, err := addThrough(t.Context(), through.REST, strings.NewReader(fmt.Sprint("file ", i)), api.NewAddParams())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if pin, err := through.REST.Allocation(t.Context(), root); err != nil || pin.AllocatedTo(sick.ID) {
+			t.Errorf("add %d went to %v (%v)", i, pin.Allocations, err)
+		}
+	}
+}
