@@ -28,6 +28,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	replication "github.com/holdfast-ipfs/holdfast/internal/replica/factors"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pacing"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -151,6 +152,8 @@ type Config struct {
 	LeaderWait time.Duration
 	// PeerTimeout limits a call to another peer. Default 5 s.
 	PeerTimeout time.Duration
+	// Limits, if set, replaces the grace periods, RepairRate and RepairBytes with values that can change.
+	Limits pacing.Source
 }
 
 func (c Config) withDefaults() Config {
@@ -167,9 +170,8 @@ func (c Config) withDefaults() Config {
 	c.Voters = cmp.Or(c.Voters, 5)
 	c.SettleTime = cmp.Or(c.SettleTime, 10*time.Second)
 	c.LostTime = cmp.Or(c.LostTime, 20*time.Second)
-	c.BelowMinGrace = cmp.Or(c.BelowMinGrace, 2*time.Second)
-	c.BelowMaxGrace = cmp.Or(c.BelowMaxGrace, 10*time.Minute)
-	c.RepairRate = cmp.Or(c.RepairRate, 1000)
+	c.Limits = pacing.Or(c.Limits,
+		pacing.Limits{BelowMinGrace: c.BelowMinGrace, BelowMaxGrace: c.BelowMaxGrace, Pins: c.RepairRate, Bytes: c.RepairBytes}.WithDefaults())
 	c.Unpins.Percent = cmp.Or(c.Unpins.Percent, 25)
 	c.Unpins.Free = cmp.Or(c.Unpins.Free, 100)
 	c.Unpins.Window = cmp.Or(c.Unpins.Window, time.Hour)
@@ -311,7 +313,7 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 	deps := c.deps
 	decider := deciding.NewDecider(
 		deciding.Config{DefaultMin: cfg.DefaultMin, DefaultMax: cfg.DefaultMax, SpreadBy: cfg.SpreadBy, Require: cfg.Require,
-			Avoid: cfg.Avoid, BelowMaxGrace: cfg.BelowMaxGrace, Unpins: cfg.Unpins},
+			Avoid: cfg.Avoid, Limits: cfg.Limits, Unpins: cfg.Unpins},
 		deciding.Deps{State: deps.State, Log: deps.Log, Monitor: deps.Peers, Statuses: c.Statuses, Agreement: c.agreement,
 			Peers: others, Expedite: deps.Expedite, Received: deps.Received, Wall: deps.Wall, Logger: deps.Logger})
 	c.Pins = deciding.NewPins(cfg.Self, decider, deps.Remote, c.Pinset)
@@ -326,8 +328,7 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 	defaults := api.Policy{ReplicationFactorMin: cfg.DefaultMin, ReplicationFactorMax: cfg.DefaultMax,
 		Require: cfg.Require, Avoid: cfg.Avoid, SpreadBy: cfg.SpreadBy}
 	c.duties = leading.New(
-		leading.Config{BelowMinGrace: cfg.BelowMinGrace, BelowMaxGrace: cfg.BelowMaxGrace, RepairRate: cfg.RepairRate,
-			RepairBytes: cfg.RepairBytes, RebalanceAbove: cfg.RebalanceAbove, Defaults: defaults, AuditRetention: cfg.AuditRetention},
+		leading.Config{Limits: cfg.Limits, RebalanceAbove: cfg.RebalanceAbove, Defaults: defaults, AuditRetention: cfg.AuditRetention},
 		leading.Deps{State: deps.State, Monitor: deps.Peers, Pins: decider, Seats: seats, Statuses: leaderStatuses{c.Statuses, decider},
 			Agreement: c.agreement, Peers: others, Clock: clock, Proofs: c.Prover, Wall: deps.Wall, Busy: decider.Busy, Logger: deps.Logger,
 			Watcher: c.Watcher(), Claims: decider, Log: deps.Log,

@@ -109,7 +109,7 @@ func TestLastCopyAlert(t *testing.T) {
 		f.unfetchable[testCid(1).KeyString()], f.unfetchable[testCid(3).KeyString()] = true, true // none of the others has them
 		round := func(after time.Duration) {
 			time.Sleep(after)
-			f.cluster.duties.Mover().Round(t.Context())
+			f.repairRounds(f.cluster.duties.Mover())
 		}
 		expect := func(when string, parts ...string) {
 			t.Helper()

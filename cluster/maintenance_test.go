@@ -52,7 +52,7 @@ func TestMaintenanceOfAPeer(t *testing.T) {
 		before := w.index
 		for range 5 {
 			time.Sleep(5 * time.Minute)
-			r.Round(t.Context())
+			w.repairRounds(r)
 		}
 		if w.index != before || !w.on(0, 1) {
 			t.Errorf("something moved: %v, %v", w.get(testCid(0)).Allocations, w.get(testCid(1)).Allocations)
@@ -62,13 +62,13 @@ func TestMaintenanceOfAPeer(t *testing.T) {
 		}
 		w.down(2)
 		time.Sleep(3 * time.Second)
-		r.Round(t.Context())
+		w.repairRounds(r)
 		if got := w.get(testCid(1)).Allocations; len(got) < 3 || !w.on(1, 1) || !w.on(1, 0) && !w.on(1, 4) {
 			t.Errorf("a pin with one live copy that another peer held, too, is on %v", got)
 		}
 		w.setState(2, api.PeerUp)
 		time.Sleep(40 * time.Minute)
-		r.Round(t.Context())
+		w.repairRounds(r)
 		if w.on(1, 1) {
 			t.Errorf("the maintenance is over, and pins still wait: %v", w.get(testCid(1)).Allocations)
 		}
@@ -89,7 +89,7 @@ func TestMaintenanceOfAll(t *testing.T) {
 		w.down(1)
 		r := w.cluster.duties.Mover()
 		time.Sleep(20 * time.Minute)
-		r.Round(t.Context())
+		w.repairRounds(r)
 		if !w.on(0, 1) || w.on(1, 1) || !w.on(0, 2) || !w.on(1, 2) {
 			t.Errorf("the pins are on %v and %v", w.get(testCid(0)).Allocations, w.get(testCid(1)).Allocations)
 		}
@@ -99,7 +99,7 @@ func TestMaintenanceOfAll(t *testing.T) {
 		w.maintain(api.MaintenanceRequest{End: true})
 		for range 4 {
 			time.Sleep(15 * time.Second)
-			r.Round(t.Context())
+			w.repairRounds(r)
 		}
 		if w.on(0, 1) || w.on(0, 2) || w.on(1, 2) {
 			t.Errorf("it has ended, and the pins are on %v and %v", w.get(testCid(0)).Allocations, w.get(testCid(1)).Allocations)

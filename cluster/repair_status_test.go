@@ -22,7 +22,7 @@ func TestRepairStatus(t *testing.T) {
 		w.down(1)
 		time.Sleep(5 * time.Second)
 		r := w.cluster.duties.Mover()
-		r.Round(t.Context())
+		w.repairRounds(r)
 		lost := w.repair()[api.RepairLost]
 		if lost.PinsMoved != pins/2 || lost.BytesMoved != 1000*pins/2 || lost.PinsPerSecond <= 0 || *lost.PinsLeft != pins/2+1 || lost.SecondsLeft == nil || *lost.BytesLeft == 0 {
 			t.Errorf("half of the pins were below their minimum: %+v", lost)
@@ -32,7 +32,7 @@ func TestRepairStatus(t *testing.T) {
 			t.Errorf("it is held up by: %s", blocked)
 		}
 		time.Sleep(10 * time.Minute)
-		r.Round(t.Context())
+		w.repairRounds(r)
 		if lost := w.repair()[api.RepairLost]; lost.PinsMoved != pins || *lost.PinsLeft != 1 {
 			t.Errorf("after the grace period: %+v", lost)
 		}

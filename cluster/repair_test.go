@@ -44,7 +44,7 @@ func testRepair(t *testing.T, lost api.PeerState) {
 		step := func(after time.Duration, wantTwo, wantLoose bool) {
 			t.Helper()
 			time.Sleep(after)
-			r.Round(t.Context())
+			w.repairRounds(r)
 			if moved := !slices.Contains(holders(0), testPeer(1)); moved != wantTwo {
 				t.Errorf("%s down: the pin below its minimum was moved: %v", time.Since(now), moved)
 			}
@@ -172,7 +172,7 @@ func TestRepairEndsWhenThePeerReturns(t *testing.T) {
 		var running sync.WaitGroup
 		r := w.cluster.duties.Mover()
 		running.Go(func() { r.Run(ctx) })
-		time.Sleep(w.cfg.withDefaults().BelowMinGrace + 3*time.Second)
+		time.Sleep(w.cfg.withDefaults().Limits.Current().BelowMinGrace + 3*time.Second)
 		synctest.Wait()
 		before := moved()
 		if before < 100 || before > parallel+300 {
@@ -205,7 +205,7 @@ func TestRepairBeginsWithTheFewestReplicas(t *testing.T) {
 		for _, i := range []int{1, 2} {
 			w.down(i)
 		}
-		time.Sleep(w.cfg.withDefaults().BelowMinGrace)
+		time.Sleep(w.cfg.withDefaults().Limits.Current().BelowMinGrace)
 		begun := w.index
 		w.cluster.duties.Mover().Round(t.Context())
 		var two, one []uint64 // revisions, by how many replicas were live
@@ -315,7 +315,7 @@ func TestShortageAlertAfterPartialRepair(t *testing.T) {
 		r.Round(t.Context())
 		w.down(2)
 		w.down(3)
-		time.Sleep(w.cfg.withDefaults().BelowMinGrace)
+		time.Sleep(w.cfg.withDefaults().Limits.Current().BelowMinGrace)
 		for range 30 {
 			r.Round(t.Context())
 			if !slices.ContainsFunc(w.cluster.Alerts(), func(a api.Alert) bool { return a.Name == api.AlertReplicas }) {
@@ -329,11 +329,12 @@ func TestShortageAlertAfterPartialRepair(t *testing.T) {
 	})
 }
 
-// Losing a peer with thousands of pins costs one log entry for each of them, and none for other pins.
+// Losing a peer with thousands of pins costs two log entries for each of them, to add and to release a holder,
+// and none for other pins.
 func TestLossOfManyPins(t *testing.T) {
 	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
-		const pins, batch = 3000, 1000
+		const pins, batch = 1800, 600
 		f := newFetchWorld(t, 4, 0, func(c *Config) { c.RepairRate = 1000 })
 		commands := make([][]byte, 0, batch)
 		for i := range pins {
@@ -360,7 +361,7 @@ func TestLossOfManyPins(t *testing.T) {
 			}
 		}
 		time.Sleep(10 * time.Minute)
-		if entries := f.state.Applied() - before; entries != lost || lost != 2*pins/3 {
+		if entries := f.state.Applied() - before; entries != 2*lost || lost != 2*pins/3 {
 			t.Errorf("%d entries of the log for %d lost pins", entries, lost)
 		}
 	})

@@ -81,7 +81,7 @@ func (c *Decider) Look(excluded map[peer.ID]bool) (candidates []allocator.Candid
 			candidate.Usable = v.State == api.PeerUp && v.Report.NodeError == "" && v.Report.FreeBytes > 0
 			candidate.Resting = !c.deps.Peers.Rests(id).Until.IsZero()
 			// A short absence, such as a restart, moves no replicas.
-			candidate.Live = !v.State.Lost() || time.Since(v.Since) < c.cfg.BelowMaxGrace || candidate.Resting || paused
+			candidate.Live = !v.State.Lost() || time.Since(v.Since) < c.cfg.Limits.Current().BelowMaxGrace || candidate.Resting || paused
 			candidate.Tags, candidate.Silent = v.Report.Tags, v.Report.Version == ""
 			candidate.Why = unusableReason(v)
 			if candidate.Usable && v.Report.Stopping { // it counts as up for a few more seconds

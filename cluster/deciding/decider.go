@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pacing"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -47,6 +48,8 @@ type Config struct {
 	BelowMaxGrace time.Duration
 	// Unpins configures the guard against mass unpinning.
 	Unpins Guard
+	// Limits, if set, replaces BelowMaxGrace with a value that can change.
+	Limits pacing.Source
 }
 
 // Deps holds the dependencies of a Decider.
@@ -88,6 +91,7 @@ type Decider struct {
 
 // NewDecider returns the handler of pin writes that this peer uses while it is the leader.
 func NewDecider(cfg Config, deps Deps) *Decider {
+	cfg.Limits = pacing.Or(cfg.Limits, pacing.Limits{BelowMaxGrace: cfg.BelowMaxGrace})
 	return &Decider{cfg: cfg, deps: deps, sizes: newSizeCache(), denied: denyrules.NewChecker(deps.State),
 		Unpins: newUnpins(cfg.Unpins, deps), overReplicated: &overReplicated{}, bulkThrottle: newBulkThrottle()}
 }

@@ -164,7 +164,7 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 		}
 		request := c.requestFor(pin)
 		unable := c.unablePeers(ctx, pin, &request, req.Peer, attempts)
-		cmd, err := c.reallocate(ctx, pin, unable)
+		cmd, err := c.reallocateBesideReplaced(ctx, pin, unable)
 		if err == nil {
 			cmd, err = c.keepShallowHolders(pin, cmd)
 		}

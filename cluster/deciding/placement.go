@@ -118,6 +118,7 @@ func (c *Decider) newRepinRequest(ctx context.Context, by placer, current api.Pi
 	if current.Revision == 0 || len(have) <= o.ReplicationFactorMax {
 		return request
 	}
+	request.Doubted = slices.Concat(request.Doubted, c.replacedHolders(current))
 	return c.withStatuses(request, copies.In(by.holders(ctx, current)).ForPlacement)
 }
 

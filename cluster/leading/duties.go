@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/factors"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pacing"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -111,6 +112,8 @@ type Config struct {
 	Defaults api.Policy
 	// AuditRetention is how long audit records are kept; for ever unless it is positive.
 	AuditRetention time.Duration
+	// Limits, if set, replaces the grace periods, RepairRate and RepairBytes with values that can change.
+	Limits pacing.Source
 }
 
 // Deps are the dependencies of Duties.
@@ -151,15 +154,17 @@ type Duties struct {
 
 // New returns the duties of one peer. It starts nothing.
 func New(cfg Config, deps Deps) *Duties {
+	cfg.Limits = pacing.Or(cfg.Limits,
+		pacing.Limits{BelowMinGrace: cfg.BelowMinGrace, BelowMaxGrace: cfg.BelowMaxGrace, Pins: cfg.RepairRate, Bytes: cfg.RepairBytes})
 	current, _ := deps.Monitor.(factors.Source)
 	if deps.Watcher == nil {
 		deps.Watcher = watcherOver(deps)
 	}
 	relocator := &relocate.Relocator{State: deps.State, SpreadBy: cfg.Defaults.SpreadBy, Pins: deps.Pins, Ask: statusquery.Over(deps.Statuses), Wall: deps.Wall,
-		Watcher: deps.Watcher, NoteSize: noteSize(deps.Statuses), LimitBytes: cfg.RepairBytes > 0}
+		Watcher: deps.Watcher, NoteSize: noteSize(deps.Statuses), Limits: cfg.Limits}
 	return &Duties{
 		cfg: cfg, deps: deps,
-		repair: &repair.Repairer{BelowMinGrace: cfg.BelowMinGrace, BelowMaxGrace: cfg.BelowMaxGrace, State: deps.State, Pins: deps.Pins,
+		repair: &repair.Repairer{Limits: cfg.Limits, State: deps.State, Pins: deps.Pins,
 			Statuses: deps.Statuses, Peers: deps.Peers, Monitor: deps.Monitor, Seats: deps.Seats, Proofs: deps.Proofs,
 			Relocator: relocator, Logger: deps.Logger},
 		drain: &drain.Drainer{State: deps.State, Pins: deps.Pins, Statuses: deps.Statuses, Peers: deps.Peers,
@@ -239,12 +244,12 @@ func (c *Duties) move(ctx context.Context) {
 // Mover returns the scheduler of all replica moves (repair, drain, rebalance, policy) for one
 // leadership term.
 func (c *Duties) Mover() *mover.Mover {
-	replicas, unproven, excess := c.repair.Sources()
+	replicas, release, unproven, excess := c.repair.Sources()
 	constraints, defaults := c.policy.Sources()
-	return mover.New(mover.Budget{Pins: c.cfg.RepairRate, Bytes: c.cfg.RepairBytes, Busy: c.deps.Busy}, c.deps.Logger,
+	return mover.New(mover.Budget{Limits: c.cfg.Limits, Busy: c.deps.Busy}, c.deps.Logger,
 		named{replicas, "repair"}, named{unproven, "repair-unproven"}, named{c.drain.Source(), "drain"}, named{excess, "excess-copies"},
 		named{constraints, "constraints"}, named{defaults, "policy"}, named{c.rebalance.Source(), "rebalance"},
-		named{c.policy.SpreadSource(c.survey.Misplaced), "spread"})
+		named{c.policy.SpreadSource(c.survey.Misplaced), "spread"}, named{release, "repair-release"})
 }
 
 // named is a source of moves with the name of its worker.

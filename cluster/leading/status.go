@@ -86,8 +86,9 @@ func (c *Duties) Repair() (api.Repair, error) {
 	if err := c.deps.Agreement.Leads(); err != nil {
 		return api.Repair{}, err
 	}
+	limits := c.cfg.Limits.Current()
 	out := api.Repair{Leader: c.deps.Peers.Self(), LeaderName: c.deps.Peers.NameOf(c.deps.Peers.Self()),
-		PinsPerSecond: uint64(c.cfg.RepairRate), BytesPerSecond: c.cfg.RepairBytes}
+		PinsPerSecond: uint64(limits.Pins), BytesPerSecond: limits.Bytes}
 	for _, view := range c.deps.Monitor.View() {
 		if !view.State.Lost() {
 			out.QueuedPins += view.Report.PinQueue

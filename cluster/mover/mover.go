@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pacing"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
@@ -21,14 +22,16 @@ const (
 
 // Mover runs the work of its sources during one leadership term.
 type Mover struct {
-	sources []Source
-	queue   *queue
-	logger  *slog.Logger
+	sources  []Source
+	queue    *queue
+	releases *queue // of the tasks that only remove holders
+	logger   *slog.Logger
 }
 
 // New returns a Mover. It starts nothing.
 func New(budget Budget, logger *slog.Logger, sources ...Source) *Mover {
-	return &Mover{sources: sources, queue: newQueue(budget), logger: logger}
+	limits := pacing.Or(budget.Limits, pacing.Limits{Pins: budget.Pins, Bytes: budget.Bytes})
+	return &Mover{sources: sources, queue: newQueue(limits, budget.Busy), releases: newQueue(releaseLimits{limits}, budget.Busy), logger: logger}
 }
 
 // Run polls the sources and runs their work until ctx is cancelled. A source with a String method is
@@ -53,6 +56,7 @@ func (m *Mover) forEachSource(ctx context.Context, do func(Source)) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running, sources sync.WaitGroup
 	running.Go(func() { m.queue.run(ctx) })
+	running.Go(func() { m.releases.run(ctx) })
 	for _, s := range m.sources {
 		sources.Go(func() { do(s) })
 	}
@@ -94,15 +98,17 @@ func (m *Mover) runWork(ctx context.Context, work *Work) (completed bool) {
 		case slots <- struct{}{}:
 		case <-ctx.Done():
 		}
-		if ctx.Err() != nil || m.queue.wait(ctx, task) != nil {
+		admitted, err := m.queueOf(task).wait(ctx, task)
+		if err != nil {
 			break
 		}
 		moving.Go(func() {
 			defer func() { <-slots }()
+			defer m.queueOf(task).finish(admitted)
 			work.Totals.underWay.Add(1)
 			defer work.Totals.underWay.Add(-1)
 			err := work.Move(ctx, task, func(bytes uint64) {
-				m.queue.spend(task, bytes)
+				m.queueOf(task).spend(admitted, bytes)
 				work.Totals.addBytes(bytes)
 			})
 			if total.count(ctx, work.Totals, err) {
@@ -122,6 +128,13 @@ func (m *Mover) runWork(ctx context.Context, work *Work) (completed bool) {
 		work.Done(failed)
 	}
 	return completed
+}
+
+func (m *Mover) queueOf(task Task) *queue {
+	if task.Live == pacing.ReleaseOnly {
+		return m.releases
+	}
+	return m.queue
 }
 
 // watch logs progress until the work becomes obsolete or ctx is cancelled.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pacing"
 )
 
 // Budget is the rate limit of all moves.
@@ -18,6 +20,8 @@ type Budget struct {
 	// Busy reports a high load of user writes. While it lasts, pins move at an eighth of the rate,
 	// except those below their minimum.
 	Busy func() bool
+	// Limits, if set, replaces Pins and Bytes with values that can change.
+	Limits pacing.Source
 }
 
 // busySlowdown divides the rate of non-urgent moves while users write heavily. A drained pin costs
@@ -27,151 +31,137 @@ const busySlowdown = 8
 // burst is how many moves may start at once.
 const burst = 64
 
+// limitsInterval is how soon a waiting task notices a change of the limits.
+const limitsInterval = 100 * time.Millisecond
+
 // queue admits the tasks of all sources within the budget, fewest live copies first. Each source
 // has at most its most urgent task waiting. Pins below their minimum (urgent pins) are delayed only
 // by the bytes of other urgent pins.
 type queue struct {
-	pins  *rate.Limiter
-	bytes uint64 // limit per second
-	busy  func() bool
+	limits pacing.Source
+	busy   func() bool
+	wake   chan struct{} // signals a new waiter or a refund
 
-	mu            sync.Mutex
-	waiting       []*waiter
-	readyAt       time.Time     // when the bytes moved so far are within the budget again
-	urgentReadyAt time.Time     // the same for the bytes of urgent pins
-	wake          chan struct{} // signals a new waiter
+	mu      sync.Mutex
+	pins    *rate.Limiter
+	bytes   byteLimiter
+	waiting []*waiter
 }
 
 type waiter struct {
 	live     int
 	urgent   bool          // the pin is below its minimum
+	size     uint64        // 0 if unknown
+	reserved float64       // bytes charged at admission, until the task reports its own
 	admitted chan struct{} // closed when the task may start
 }
 
-func newQueue(b Budget) *queue {
-	return &queue{pins: rate.NewLimiter(rate.Limit(b.Pins), burst), bytes: b.Bytes, busy: b.Busy, wake: make(chan struct{}, 1)}
+func newQueue(limits pacing.Source, busy func() bool) *queue {
+	return &queue{limits: limits, busy: busy, pins: rate.NewLimiter(rate.Limit(limits.Current().Pins), burst), wake: make(chan struct{}, 1)}
 }
 
-// wait blocks until the task may start or ctx is cancelled.
-func (q *queue) wait(ctx context.Context, task Task) error {
-	w := &waiter{live: task.Live, urgent: task.belowMinimum(), admitted: make(chan struct{})}
+// releaseLimits are the limits of tasks that only remove holders. They protect the log, and not the network.
+type releaseLimits struct{ moves pacing.Source }
+
+func (r releaseLimits) Current() pacing.Limits {
+	return pacing.Limits{Pins: max(r.moves.Current().Pins, pacing.DefaultPins)}
+}
+
+// wait blocks until the task may start or ctx is cancelled. After the task, the caller calls finish.
+func (q *queue) wait(ctx context.Context, task Task) (*waiter, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	w := &waiter{live: task.Live, urgent: task.belowMinimum(), size: task.Bytes, admitted: make(chan struct{})}
 	q.mu.Lock()
 	q.waiting = append(q.waiting, w)
 	q.mu.Unlock()
+	q.signal()
+	select {
+	case <-w.admitted:
+		return w, nil
+	case <-ctx.Done():
+		q.finish(w)
+		return nil, ctx.Err()
+	}
+}
+
+func (q *queue) signal() {
 	select {
 	case q.wake <- struct{}{}:
 	default: // a signal is already pending
-	}
-	select {
-	case <-w.admitted:
-		return nil
-	case <-ctx.Done():
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		q.waiting = slices.DeleteFunc(q.waiting, func(t *waiter) bool { return t == w })
-		return ctx.Err()
 	}
 }
 
 // run admits tasks until ctx is cancelled.
 func (q *queue) run(ctx context.Context) {
+	var retry <-chan time.Time
 	for {
-		for q.empty() {
-			select {
-			case <-q.wake:
-			case <-ctx.Done():
-				return
-			}
-		}
-		if q.pins.WaitN(ctx, q.cost()) != nil {
+		select {
+		case <-retry:
+		case <-q.wake:
+		case <-ctx.Done():
 			return
 		}
-		for !q.admitNext() { // a newly arrived task may be more urgent
-			timer := time.NewTimer(q.byteDelay())
-			select {
-			case <-timer.C:
-			case <-q.wake:
-			case <-ctx.Done():
-			}
-			timer.Stop()
-			if ctx.Err() != nil {
-				return
-			}
+		if delay, waiting := q.admitNext(); waiting {
+			retry = time.After(delay)
 		}
 	}
 }
 
-// cost returns the rate-limit tokens that the next task takes.
-func (q *queue) cost() int {
-	if !q.busy() {
-		return 1
-	}
+// admitNext admits the most urgent task that the limits allow, the oldest among equals. It returns when to
+// try again, if tasks are still waiting.
+func (q *queue) admitNext() (delay time.Duration, waiting bool) {
+	limits, busy, now := q.limits.Current(), q.busy(), time.Now()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if slices.ContainsFunc(q.waiting, func(t *waiter) bool { return t.urgent }) {
-		return 1
-	}
-	return busySlowdown
-}
-
-func (q *queue) empty() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return len(q.waiting) == 0
-}
-
-// admitNext admits the most urgent task, the oldest among equals. It returns false if the byte
-// limit delays all waiting tasks.
-func (q *queue) admitNext() (admitted bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	now, first := time.Now(), -1
+	q.pins.SetLimitAt(now, rate.Limit(limits.Pins))
+	q.bytes.update(limits.Bytes)
+	first, urgent := -1, false
 	for i, t := range q.waiting {
-		readyAt := q.readyAt
-		if t.urgent {
-			readyAt = q.urgentReadyAt
-		}
-		if !now.Before(readyAt) && (first < 0 || t.live < q.waiting[first].live) {
+		if urgent = urgent || t.urgent; q.bytes.delay(t.urgent) == 0 && (first < 0 || t.live < q.waiting[first].live) {
 			first = i
 		}
 	}
 	if first < 0 {
-		return len(q.waiting) == 0 // no waiter is left if the only one was cancelled
+		return q.bytes.delay(urgent), len(q.waiting) > 0
 	}
-	close(q.waiting[first].admitted)
+	cost := 1
+	if busy && !urgent {
+		cost = busySlowdown
+	}
+	if !q.pins.AllowN(now, cost) {
+		return max(time.Microsecond, atMostInterval((float64(cost)-q.pins.TokensAt(now))/float64(limits.Pins))), true
+	}
+	w := q.waiting[first]
+	w.reserved = q.bytes.reserve(w.size, w.urgent)
+	close(w.admitted)
 	q.waiting = slices.Delete(q.waiting, first, first+1)
-	return true
+	return 0, len(q.waiting) > 0
 }
 
-// spend charges a task's bytes to the byte limit.
-func (q *queue) spend(task Task, bytes uint64) {
-	if q.bytes == 0 || bytes == 0 {
-		return
-	}
+// spend charges a task's bytes to the byte limit, in place of its reservation.
+func (q *queue) spend(w *waiter, bytes uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	delay := time.Duration(float64(bytes) / float64(q.bytes) * float64(time.Second))
-	q.readyAt = extend(q.readyAt, delay)
-	if task.belowMinimum() {
-		q.urgentReadyAt = extend(q.urgentReadyAt, delay)
-	}
+	q.bytes.observe(bytes)
+	q.charge(w, bytes)
 }
 
-// extend adds by to the later of at and now.
-func extend(at time.Time, by time.Duration) time.Time {
-	if now := time.Now(); at.Before(now) {
-		at = now
-	}
-	return at.Add(by)
-}
-
-// byteDelay returns how long the byte limit delays all waiting tasks.
-func (q *queue) byteDelay() time.Duration {
+// finish ends a task, and refunds its reservation if it has spent nothing.
+func (q *queue) finish(w *waiter) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	until := q.readyAt
-	if slices.ContainsFunc(q.waiting, func(t *waiter) bool { return t.urgent }) {
-		until = q.urgentReadyAt
+	q.waiting = slices.DeleteFunc(q.waiting, func(t *waiter) bool { return t == w })
+	q.charge(w, 0)
+}
+
+// charge replaces a task's reservation with bytes. The caller holds q.mu.
+func (q *queue) charge(w *waiter, bytes uint64) {
+	q.bytes.update(q.limits.Current().Bytes)
+	q.bytes.add(float64(bytes)-w.reserved, w.urgent)
+	if w.reserved > float64(bytes) {
+		q.signal()
 	}
-	return time.Until(until)
+	w.reserved = 0
 }

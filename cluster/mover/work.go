@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pacing"
 )
 
 // Source produces the moves of one kind, such as the repair of lost peers.
@@ -46,7 +47,9 @@ type Task struct {
 }
 
 // belowMinimum reports whether the pin has fewer live copies than its minimum.
-func (t Task) belowMinimum() bool { return t.Live < t.Pin.ReplicationFactorMin }
+func (t Task) belowMinimum() bool {
+	return t.Live != pacing.ReleaseOnly && t.Live < t.Pin.ReplicationFactorMin
+}
 
 // FewestFirst returns tasks for the pins that live reports as due, fewest live copies first. It
 // reads the list once per distinct count, which is slower than sorting but needs no memory.

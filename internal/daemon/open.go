@@ -251,10 +251,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		Recovered:      d.opts.Cluster.Recovered,
 		KeepsWanted:    c.IPFSNode == "",
 		NoLevels:       c.IPFSNode != "",
-		BelowMinGrace:  c.BelowMinGrace,
-		BelowMaxGrace:  c.BelowMaxGrace,
-		RepairRate:     c.RepairRate,
-		RepairBytes:    uint64(c.RepairBytes),
+		Limits:         repairLimits{d.settings},
 		RebalanceAbove: float64(c.RebalanceAbove) / 100,
 		AuditRetention: cmp.Or(c.AuditRetention, -1), // the setting 0 means for ever
 		Unpins:         cluster.UnpinGuard{Percent: c.UnpinPercent, Free: c.UnpinFree, Window: c.UnpinWindow},

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/settings"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/factors"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pacing"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/monitor"
@@ -134,4 +135,12 @@ var _ factors.Source = monitorWithDefaults{}
 func (m monitorWithDefaults) DefaultFactors() (lo, hi int) {
 	c := &m.settings.Combined().Config
 	return c.ReplicationMin, c.ReplicationMax
+}
+
+// repairLimits gives the cluster the current settings of repair.
+type repairLimits struct{ settings *reload.Settings }
+
+func (r repairLimits) Current() pacing.Limits {
+	c := &r.settings.Combined().Config
+	return pacing.Limits{BelowMinGrace: c.BelowMinGrace, BelowMaxGrace: c.BelowMaxGrace, Pins: c.RepairRate, Bytes: uint64(c.RepairBytes)}.WithDefaults()
 }

@@ -104,7 +104,7 @@ func (s *spreadSource) move(ctx context.Context, task mover.Task, spend func(uin
 
 // pace waits until a move of some bytes may start, and returns false if ctx ends first.
 func (s *spreadSource) pace(ctx context.Context, bytes uint64) bool {
-	for !s.Relocator.LimitBytes {
+	for !s.Relocator.LimitsBytes() {
 		s.mu.Lock()
 		wait := time.Until(s.nextMove)
 		if wait <= 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pacing"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
@@ -28,15 +29,18 @@ type Pins interface {
 
 // Relocator holds the dependencies that all kinds of move share.
 type Relocator struct {
-	State      *state.Pinset
-	SpreadBy   []string // the cluster's default
-	Pins       Pins
-	Ask        statusquery.Asker
-	Watcher    *watch.Watcher
-	NoteSize   func(watch.Update) // remembers the size of a pin for placement
-	Wall       func() time.Time
-	LimitBytes bool // the mover limits bytes per second, so it needs a pin's size before the move
+	State    *state.Pinset
+	SpreadBy []string // the cluster's default
+	Pins     Pins
+	Ask      statusquery.Asker
+	Watcher  *watch.Watcher
+	NoteSize func(watch.Update) // remembers the size of a pin for placement
+	Wall     func() time.Time
+	Limits   pacing.Source
 }
+
+// LimitsBytes reports whether the mover limits bytes per second, and so needs a pin's size before the move.
+func (r *Relocator) LimitsBytes() bool { return r.Limits.Current().Bytes > 0 }
 
 // PinCommand returns a command that writes pin if its revision is still expect. A coded shard with one
 // holder loses the priority that repair gave its rebuild.
@@ -150,7 +154,7 @@ func (r *Relocator) Release(ctx context.Context, pin api.Pin, leaving []peer.ID)
 }
 
 // BytesToFetch returns the bytes that the holders added between before and after must fetch. If
-// size is 0 (unknown) and LimitBytes is set, it queries the old holders for the size.
+// size is 0 (unknown) and bytes are limited, it queries the old holders for the size.
 func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, size uint64) uint64 {
 	fixed, known := layout.Of(after).FetchSize()
 	if known {
@@ -162,7 +166,7 @@ func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, siz
 			added++
 		}
 	}
-	if added > 0 && size == 0 && !known && r.LimitBytes {
+	if added > 0 && size == 0 && !known && r.LimitsBytes() {
 		for _, info := range r.Ask.Holdings(ctx, before) {
 			for _, holder := range copies.In(info).Holders() {
 				if holder.Finished() {
@@ -174,10 +178,10 @@ func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, siz
 	return added * size
 }
 
-// Account passes the size of a successfully moved pin to spend. With LimitBytes it does nothing,
+// Account passes the size of a successfully moved pin to spend. With a byte limit it does nothing,
 // because the bytes were counted before the move.
 func (r *Relocator) Account(moved error, pin api.Pin, info api.GlobalPinInfo, spend func(uint64)) {
-	if moved == nil && !r.LimitBytes {
+	if moved == nil && !r.LimitsBytes() {
 		spend(layout.Of(pin).Stored(copies.In(info).Bytes))
 	}
 }

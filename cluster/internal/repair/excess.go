@@ -1,9 +1,11 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -17,10 +19,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pacing"
 )
 
 const (
-	excessParallel = 64
+	excessParallel = relocate.BatchSize
 	maxTracked     = 20000 // pins tracked by CID; beyond that, the pinset is scanned again
 )
 
@@ -28,20 +31,24 @@ const (
 // peers that return, and from writes that lowered the maximum while a possible last copy was
 // unreachable. The write path reports the pins of the last kind individually. The pinset is scanned
 // after a drain, rebalance or policy change, and once per term in case the previous leader failed
-// midway; for a returning peer, only its pins are scanned. Pins that cannot be settled yet are
-// tracked by CID from then on.
+// midway; for a returning peer, only its pins are scanned, before all others, because that cancels their
+// replacements. Pins that cannot be settled yet are tracked by CID from then on.
 type excessSource struct {
 	*Repairer
-	draining, lost []peer.ID
+	draining       []peer.ID
 	rebalancing    bool            // a rebalance was running at the last check
 	applyingPolicy bool            // a policy change was running at the last check
 	scans          []api.PinFilter // scans still to do
 	nextRound      time.Time
+	pause          time.Duration    // after the last round
+	up             int              // peers that were up at the last check
 	pending        map[api.Cid]bool // pins that may be over-replicated
 	scanned        bool             // whether the last scan ran to its end
 	scanTwice      bool             // a cancelled move may add its holder after the first scan
 
-	mu          sync.Mutex
+	mu          sync.Mutex       // needed only while moves run
+	lost        []peer.ID        // at the last check
+	returned    []peer.ID        // no longer lost, with pins that may still be over-replicated
 	nextPending map[api.Cid]bool // pins to check in the next round: holders did not answer or may return
 }
 
@@ -72,21 +79,20 @@ func (r *replacedPeers) take(others []peer.ID) []peer.ID {
 
 // Due returns the over-replicated pins.
 func (e *excessSource) Due() *mover.Work {
-	drained, lost := e.Peers.Drained(), e.lostHolders()
+	drained := e.Peers.Drained()
 	if slices.ContainsFunc(e.draining, func(id peer.ID) bool { return !slices.Contains(drained, id) }) {
 		e.scans, e.nextRound = []api.PinFilter{{}}, time.Time{}
 	}
-	for _, id := range e.replaced.take(e.lost) {
-		if !slices.Contains(lost, id) {
-			e.scans, e.nextRound = append(e.scans, api.PinFilter{Peer: id}), time.Time{}
-		}
+	up := e.countUp()
+	if len(e.noteReturned()) > 0 || up > e.up && len(e.pending) > 0 {
+		e.nextRound, e.pause = time.Time{}, 0
 	}
 	balancing := e.State.Rebalance().Running()
 	adopting := e.State.Policy().Running() // a running policy change has moves in progress and removes excess replicas itself
 	if e.rebalancing && !balancing || e.applyingPolicy && !adopting {
 		e.scans, e.nextRound, e.scanTwice = []api.PinFilter{{}}, time.Time{}, true
 	}
-	e.draining, e.lost, e.rebalancing, e.applyingPolicy = drained, lost, balancing, adopting
+	e.draining, e.up, e.rebalancing, e.applyingPolicy = drained, up, balancing, adopting
 	named, more := e.Pins.Spares()
 	for _, id := range named {
 		e.pending[id] = true
@@ -97,49 +103,117 @@ func (e *excessSource) Due() *mover.Work {
 	if more || len(e.pending) > maxTracked {
 		e.scans, e.pending = []api.PinFilter{{}}, map[api.Cid]bool{}
 	}
-	if len(e.scans)+len(e.pending) == 0 || time.Now().Before(e.nextRound) || e.Peers.Paused() || adopting {
+	held := e.onlyReturned()
+	if len(e.returned) == 0 && (held || len(e.scans)+len(e.pending) == 0) || time.Now().Before(e.nextRound) {
 		return nil
 	}
-	return &mover.Work{Why: "too many replicas", Tasks: e.tasks,
-		Stands: func() bool { return !e.Peers.Paused() && !e.State.Policy().Running() }, Move: e.trim,
-		AtOnce: excessParallel, Totals: &e.ExcessTotals,
-		Done: func(int) {
-			if e.nextRound = time.Now().Add(topUpRetry); e.scanned {
-				if e.scans, e.pending = nil, e.nextPending; e.scanTwice {
-					e.scans, e.scanTwice = []api.PinFilter{{}}, false
-				}
+	start := time.Now()
+	return &mover.Work{Why: "too many replicas", Stands: func() bool { return e.onlyReturned() == held }, Move: e.trim,
+		AtOnce: excessParallel, Totals: &e.ExcessTotals, Done: func(int) { e.finishRound(held, time.Since(start)) },
+		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] {
+			return func(yield func(mover.Task, error) bool) {
+				e.nextPending = map[api.Cid]bool{}
+				e.scanned = e.offerPinsOf(ctx, e.returned, yield) && (held || e.offerPending(yield) && e.offerScans(ctx, yield))
 			}
 		}}
 }
 
-func (e *excessSource) tasks(ctx context.Context) iter.Seq2[mover.Task, error] {
-	return func(yield func(mover.Task, error) bool) {
-		e.scanned, e.nextPending = false, map[api.Cid]bool{}
-		for id := range e.pending {
-			pin, exists, err := e.State.Get(id.Cid)
+// onlyReturned reports whether all pins but those of returning peers must wait.
+func (e *excessSource) onlyReturned() bool { return e.Peers.Paused() || e.State.Policy().Running() }
+
+func (e *excessSource) countUp() (up int) {
+	e.Peers.WithView(func(views []api.PeerView) {
+		for i := range views {
+			if views[i].State == api.PeerUp {
+				up++
+			}
+		}
+	})
+	return up
+}
+
+// noteReturned returns the peers that have stopped being lost since the last call, and adds them to e.returned.
+func (e *excessSource) noteReturned() []peer.ID {
+	lost := e.lostHolders()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	back := relocate.Without(e.replaced.take(e.lost), lost)
+	e.lost, e.returned = lost, append(relocate.Without(e.returned, back), back...)
+	return back
+}
+
+// absences returns e.lost and e.returned to a running move.
+func (e *excessSource) absences() (lost, returned []peer.ID) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.lost, e.returned
+}
+
+// finishRound schedules the next round. The first ones follow quickly, because a peer that has just returned, or
+// has a new leader, may not answer yet.
+func (e *excessSource) finishRound(onlyReturned bool, took time.Duration) {
+	if e.pause = min(max(2*e.pause, relocate.RoundPause/2, took), topUpRetry); e.scanTwice {
+		e.pause = topUpRetry
+	}
+	if e.nextRound = time.Now().Add(e.pause); !e.scanned {
+		return
+	}
+	if len(e.nextPending) == 0 || e.pause == topUpRetry {
+		e.returned = nil
+	}
+	if onlyReturned {
+		maps.Copy(e.pending, e.nextPending)
+	} else if e.scans, e.pending = nil, e.nextPending; e.scanTwice {
+		e.scans, e.scanTwice = []api.PinFilter{{}}, false
+	}
+}
+
+// offerPinsOf offers the pins of some peers, and reports whether it reached the end.
+func (e *excessSource) offerPinsOf(ctx context.Context, ids []peer.ID, yield func(mover.Task, error) bool) bool {
+	for pin, err := range e.Relocator.PinsOf(ids)(ctx) {
+		if err != nil {
+			yield(mover.Task{}, err)
+		}
+		if err != nil || !e.offer(pin, yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// offerPending offers the tracked pins, except those that offerPinsOf has covered.
+func (e *excessSource) offerPending(yield func(mover.Task, error) bool) bool {
+	for id := range e.pending {
+		pin, exists, err := e.State.Get(id.Cid)
+		if err != nil {
+			yield(mover.Task{}, err)
+		}
+		if err != nil || exists && !slices.ContainsFunc(e.returned, pin.AllocatedTo) && !e.offer(pin, yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// offerScans runs the scans. They can take minutes, so a peer that returns meanwhile interrupts them.
+func (e *excessSource) offerScans(ctx context.Context, yield func(mover.Task, error) bool) bool {
+	for _, filter := range e.scans {
+		for page, err := range e.Relocator.SlowPages(ctx, filter) {
 			if err != nil {
 				yield(mover.Task{}, err)
-				return
+				return false
 			}
-			if exists && !e.offer(pin, yield) {
-				return
-			}
-		}
-		for _, filter := range e.scans {
-			for page, err := range e.Relocator.SlowPages(ctx, filter) {
-				if err != nil {
-					yield(mover.Task{}, err)
-					return
-				}
-				for _, pin := range page {
-					if !e.offer(pin, yield) {
-						return
-					}
+			for _, pin := range page {
+				if !e.offer(pin, yield) {
+					return false
 				}
 			}
+			if !e.offerPinsOf(ctx, e.noteReturned(), yield) {
+				return false
+			}
 		}
-		e.scanned = true
 	}
+	return true
 }
 
 // offer yields a pin that has too many live holders, and defers one that may have too many later.
@@ -148,7 +222,7 @@ func (e *excessSource) offer(pin api.Pin, yield func(mover.Task, error) bool) (m
 	if away {
 		e.recheck(pin)
 	}
-	return spare <= 0 || yield(mover.Task{Pin: pin, Live: len(pin.Allocations)}, nil)
+	return spare <= 0 || yield(mover.Task{Pin: pin, Live: pacing.ReleaseOnly}, nil)
 }
 
 // recheck schedules a pin for the next round.
@@ -164,8 +238,8 @@ func (e *excessSource) recheck(pin api.Pin) {
 // lost holders do not count, because drain and repair remove them. away reports that a holder is
 // absent but not lost yet, so the pin must be checked again.
 func (e *excessSource) surplus(pin api.Pin) (holders []peer.ID, spare int, away bool) {
-	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax || layout.Of(pin).PlacedByPolicy() {
-		return nil, 0, false // package policy handles pins with constraints
+	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax {
+		return nil, 0, false
 	}
 	if e.underChallenge(pin) { // it is not known yet which replicas are good
 		return nil, 0, true
@@ -174,22 +248,23 @@ func (e *excessSource) surplus(pin api.Pin) (holders []peer.ID, spare int, away 
 		return nil, 0, false
 	}
 	candidates, _ := e.Pins.Look(nil)
+	lost, _ := e.absences()
 	for _, id := range pin.Allocations {
 		i := slices.IndexFunc(candidates, func(o allocator.Candidate) bool { return o.ID == id })
 		switch {
 		case i >= 0 && candidates[i].Leaving:
 		case i >= 0 && candidates[i].Resting:
 			away = true
-		case i >= 0 && candidates[i].Live:
+		case i >= 0 && !e.isDown(id):
 			holders = append(holders, id)
 		default:
-			away = away || !slices.Contains(e.lost, id)
+			away = away || !slices.Contains(lost, id)
 		}
 	}
 	return holders, len(holders) - pin.ReplicationFactorMax, away
 }
 
-// trim removes the excess holders of a pin, preferring to keep complete copies.
+// trim removes the excess holders of a pin, keeping the best spread and then the complete copies.
 func (e *excessSource) trim(ctx context.Context, task mover.Task, _ func(uint64)) error {
 	info, err := e.Relocator.Status(ctx, task.Pin)
 	if err == nil {
@@ -203,6 +278,7 @@ func (e *excessSource) trim(ctx context.Context, task mover.Task, _ func(uint64)
 
 // drop removes a pin's excess holders, given their statuses. It does nothing if the pin has changed since.
 func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) error {
+	unproven := e.unprovenReturned(ctx, pin, copies.In(info))
 	_, err := e.Relocator.Update(ctx, pin.Cid, func(_ context.Context, current api.Pin, _ bool) (agreement.Command, error) {
 		holders, spare, away := e.surplus(current)
 		if current.Revision != pin.Revision && (spare > 0 || away) {
@@ -215,9 +291,19 @@ func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPin
 			e.recheck(current)
 			return nil, agreement.ErrNothingToDo
 		}
-		drop, err := chooseExcess(holders, spare, copies.In(info).ForPlacement)
+		ranks, err := rankHolders(holders, copies.In(info))
 		if err != nil {
 			return nil, err
+		}
+		for _, id := range unproven {
+			ranks[id] = failingCopy
+		}
+		drop, err := chooseExcess(holders, spare, ranks, func(ranked []peer.ID) ([]peer.ID, error) { return e.bestSpread(current, ranked) })
+		if len(drop) < spare {
+			e.recheck(current)
+		}
+		if len(drop) == 0 {
+			return nil, cmp.Or(err, agreement.ErrNothingToDo)
 		}
 		current.Allocations = relocate.Without(current.Allocations, drop)
 		return e.Relocator.PinCommand(current, current.Revision), nil
@@ -225,19 +311,16 @@ func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPin
 	return err
 }
 
-// chooseExcess picks spare holders to remove: incomplete ones first, and from the end of the list.
-// It fails with code unavailable if a holder's status is unknown.
-func chooseExcess(holders []peer.ID, spare int, status func(peer.ID) api.TrackerStatus) ([]peer.ID, error) {
-	var out []peer.ID
-	for _, complete := range []bool{false, true} {
-		for _, id := range slices.Backward(holders) {
-			switch has := status(id); {
-			case has == api.StatusClusterError:
-				return nil, api.Errorf(api.CodeUnavailable, "cannot tell whether %s has the pin", id)
-			case len(out) < spare && (has == api.StatusPinned) == complete:
-				out = append(out, id)
-			}
-		}
+// unprovenReturned challenges the returning holders that could take the place of a complete copy, and returns those
+// that fail. A removed holder keeps its copy until others have hashed theirs (INV-INTACT), but asks only the minimum.
+func (e *excessSource) unprovenReturned(ctx context.Context, pin api.Pin, reports copies.Reports) []peer.ID {
+	holders, _, _ := e.surplus(pin)
+	complete := slices.DeleteFunc(holders, func(id peer.ID) bool { return !reports.Holder(id).Complete() })
+	spare := len(complete) - pin.ReplicationFactorMax
+	if spare <= 0 || pin.ReplicationFactorMin == pin.ReplicationFactorMax {
+		return nil
 	}
-	return out, nil
+	_, returned := e.absences()
+	failed := slices.DeleteFunc(complete, func(id peer.ID) bool { return !slices.Contains(returned, id) || e.Proofs.Shows(ctx, pin, id) })
+	return failed[max(0, len(failed)-spare):]
 }

@@ -100,7 +100,7 @@ func (s *unprovenSource) replaceFailing(ctx context.Context, task mover.Task, sp
 		s.retries.add(summary)
 	}
 	if err == nil {
-		spend(s.Relocator.BytesToFetch(ctx, pin, result.Pin, 0))
+		spend(s.Relocator.BytesToFetch(ctx, pin, result.Pin, 0) * layout.Of(pin).RebuildFactor())
 	}
 	return err
 }

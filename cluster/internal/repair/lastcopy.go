@@ -75,7 +75,7 @@ func (r *Repairer) lostHolders() []peer.ID {
 	members := r.Peers.Members()
 	var lost []peer.ID
 	for _, view := range r.Monitor.View() {
-		if view.State.Lost() && time.Since(view.Since) >= r.BelowMinGrace && slices.Contains(members, view.Report.Peer) {
+		if view.State.Lost() && time.Since(view.Since) >= r.Limits.Current().BelowMinGrace && slices.Contains(members, view.Report.Peer) {
 			lost = append(lost, view.Report.Peer)
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pacing"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -43,7 +44,7 @@ type Proofs interface {
 
 // Repairer repairs pins on the leader. The caller sets all exported fields but the totals.
 type Repairer struct {
-	BelowMinGrace, BelowMaxGrace time.Duration // downtime before a peer's pins below their minimum, and all its pins, are moved
+	Limits pacing.Source
 
 	State     *state.Pinset
 	Pins      Pins
@@ -67,8 +68,9 @@ type Repairer struct {
 }
 
 // Sources returns the sources of repair's moves for a new leadership term.
-func (r *Repairer) Sources() (replicas, unproven, excess mover.Source) {
+func (r *Repairer) Sources() (replicas, release, unproven, excess mover.Source) {
 	return &replicaSource{Repairer: r, done: map[peer.ID]lastRepair{}},
+		&releaseSource{Repairer: r},
 		&unprovenSource{Repairer: r},
 		&excessSource{Repairer: r, scans: []api.PinFilter{{}}, pending: map[api.Cid]bool{}}
 }
@@ -139,7 +141,7 @@ func (r *Repairer) LostBlocked() (notes []string, belowMinimum uint64) {
 		if !view.State.Lost() || pins[id] == 0 {
 			continue
 		}
-		wait := r.BelowMaxGrace - time.Since(view.Since)
+		wait := r.Limits.Current().BelowMaxGrace - time.Since(view.Since)
 		if rest := r.Peers.Rests(id); !rest.Until.IsZero() {
 			out = append(out, fmt.Sprintf("%s is %s and in maintenance until %s: its %d pins are not moved",
 				r.Peers.Called(id), describeLoss(view), rest.Until.Format(time.RFC3339), pins[id]))

@@ -59,6 +59,7 @@ type loss struct {
 	since   time.Time // zero if the peer was removed
 	urgency urgency
 	empty   bool // it was removed and is known to have had no last copy of any pin
+	awaited bool // it is a member that is not being drained, so its copies count again if it returns
 }
 
 // live counts the holders of a pin that are not lost.
@@ -81,6 +82,11 @@ func (l losses) held(pin api.Pin) int {
 		}
 	}
 	return held
+}
+
+// awaits reports whether a pin has a lost holder that stays until its replacement is complete.
+func (l losses) awaits(pin api.Pin) bool {
+	return slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool { return l[id].awaited })
 }
 
 // excluded returns the lost peers whose replicas may be replaced.
@@ -139,7 +145,7 @@ func (r *replicaSource) Due() *mover.Work {
 // lost returns the lost peers. A peer within its grace period is never lost (INV-CALM). For the
 // effect of maintenance and of a clean shutdown, see docs/internals/decisions/repair.md.
 func (r *Repairer) lost() losses {
-	members := r.Peers.Members()
+	members, limits := r.Peers.Members(), r.Limits.Current()
 	views := r.Monitor.View()
 	maxUrgency := allPins
 	if r.Peers.Paused() {
@@ -159,12 +165,12 @@ func (r *Repairer) lost() losses {
 			continue
 		}
 		switch down := time.Since(views[i].Since); {
-		case down >= r.BelowMinGrace && (!r.Peers.Rests(id).Until.IsZero() || r.restartGrace(views[i]) > 0):
+		case down >= limits.BelowMinGrace && (!r.Peers.Rests(id).Until.IsZero() || r.restartGrace(views[i]) > 0):
 			lost[id] = loss{since: views[i].Since}
-		case down >= r.BelowMaxGrace:
-			lost[id] = loss{since: views[i].Since, urgency: maxUrgency}
-		case down >= r.BelowMinGrace:
-			lost[id] = loss{since: views[i].Since, urgency: belowMinimum}
+		case down >= limits.BelowMaxGrace:
+			lost[id] = loss{since: views[i].Since, urgency: maxUrgency, awaited: !r.Peers.Draining(id)}
+		case down >= limits.BelowMinGrace:
+			lost[id] = loss{since: views[i].Since, urgency: belowMinimum, awaited: !r.Peers.Draining(id)}
 		}
 	}
 	return lost
@@ -175,11 +181,11 @@ func (r *Repairer) restartGrace(view api.PeerView) time.Duration {
 	if view.Stopped.IsZero() || r.Peers.Draining(view.Report.Peer) {
 		return 0
 	}
-	return max(0, r.BelowMaxGrace-time.Since(view.Stopped))
+	return max(0, r.Limits.Current().BelowMaxGrace-time.Since(view.Stopped))
 }
 
-// changed reports whether the lost peers differ from lost, ignoring peers with no pins left.
-func (r *replicaSource) changed(lost losses) bool {
+// lossesChanged reports whether the lost peers differ from lost, ignoring peers with no pins left.
+func (r *Repairer) lossesChanged(lost losses) bool {
 	now := r.lost()
 	for id, loss := range now {
 		if before, known := lost[id]; !known || before.urgency != loss.urgency || !before.since.Equal(loss.since) {
@@ -208,7 +214,7 @@ func (r *replicaSource) work(why string, lost losses, done func(failed int)) *mo
 	if why == tooFewReplicas {
 		totals = &r.ShortTotals
 	}
-	return &mover.Work{Why: why, Stands: func() bool { return !r.changed(lost) && r.Peers.Paused() == paused },
+	return &mover.Work{Why: why, Stands: func() bool { return !r.lossesChanged(lost) && r.Peers.Paused() == paused },
 		AtOnce: repairParallel, Totals: totals,
 		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
 			pin, err := r.reallocate(ctx, task, spend)
@@ -242,8 +248,8 @@ func (r *replicaSource) noteShort(short *shortage, pin api.Pin, why string) {
 	short.add(root, why)
 }
 
-// replace reallocates the pins of lost peers (INV-REPLICAS). A pin that is complete on no live peer
-// also stays allocated to the lost ones, and is checked again later (INV-LAST).
+// replace reallocates the pins of lost peers (INV-REPLICAS). Those that may return stay allocated until releaseSource
+// removes them. So do the others if the pin is complete on no live peer (INV-LAST).
 func (r *replicaSource) replace(due []peer.ID, lost losses) *mover.Work {
 	start := time.Now()
 	work := r.work(lostPeers, lost, func(failed int) {
@@ -315,19 +321,20 @@ func (r *replicaSource) reallocate(ctx context.Context, task mover.Task, spend f
 		if layout.Of(current).Coded() {
 			return r.replaceShard(ctx, current, lost, copied)
 		}
+		awaits := lost.awaits(current)
 		for id, loss := range lost {
-			if loss.empty {
+			if loss.empty || awaits && copied && loss.since.IsZero() {
 				left.Allocations = slices.DeleteFunc(slices.Clone(left.Allocations), func(of peer.ID) bool { return of == id })
 			}
 		}
-		command, err := r.Pins.Replace(ctx, left, lost.excluded(), copied)
+		command, err := r.Pins.Replace(ctx, left, lost.excluded(), copied && !awaits)
 		if errors.Is(err, agreement.ErrNothingToDo) && len(left.Allocations) < len(current.Allocations) {
 			return r.Relocator.PinCommand(left, current.Revision), nil
 		}
 		return command, err
 	})
 	if err == nil {
-		spend(r.Relocator.BytesToFetch(ctx, task.Pin, result.Pin, task.Bytes))
+		spend(r.Relocator.BytesToFetch(ctx, task.Pin, result.Pin, task.Bytes) * layout.Of(task.Pin).RebuildFactor())
 	}
 	return result.Pin, err
 }
@@ -373,6 +380,10 @@ func (r *replicaSource) markCopied(ctx context.Context, lost losses, tasks []mov
 	for i := range tasks {
 		if lost.live(tasks[i].Pin) > 0 {
 			pins, of = append(pins, tasks[i].Pin), append(of, &tasks[i])
+		} else {
+			form := layout.Of(tasks[i].Pin)
+			size, _ := form.FetchSize()
+			tasks[i].Bytes = size * form.RebuildFactor()
 		}
 	}
 	for i, info := range r.Relocator.Ask.Holdings(ctx, pins...) {
@@ -386,10 +397,10 @@ func (r *replicaSource) markCopied(ctx context.Context, lost losses, tasks []mov
 }
 
 // canDropLost reports whether a lost holder can be removed from a pin: the live holders reach the
-// maximum and one is complete; or one is complete and the lost peer was removed; or the lost peer
+// maximum, one is complete and no lost one is awaited; or one is complete and the lost peer was removed; or the lost peer
 // had no unique data.
 func (l losses) canDropLost(task mover.Task) bool {
-	return task.Copied && l.live(task.Pin) >= task.Pin.ReplicationFactorMax || slices.ContainsFunc(task.Pin.Allocations, func(id peer.ID) bool {
+	return task.Copied && l.live(task.Pin) >= task.Pin.ReplicationFactorMax && !l.awaits(task.Pin) || slices.ContainsFunc(task.Pin.Allocations, func(id peer.ID) bool {
 		loss, lost := l[id]
 		return lost && (loss.empty || task.Copied && loss.since.IsZero())
 	})

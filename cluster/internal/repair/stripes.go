@@ -36,7 +36,7 @@ func (r *replicaSource) shardDue(pin api.Pin, lost losses) (margin int, due bool
 	health := r.survivalOf(pin, lost)
 	inGrace := func(id peer.ID) bool {
 		// Maintenance of the cluster prolongs the grace period only for a stripe with a margin.
-		recent := !lost[id].since.IsZero() && time.Since(lost[id].since) < r.BelowMaxGrace
+		recent := !lost[id].since.IsZero() && time.Since(lost[id].since) < r.Limits.Current().BelowMaxGrace
 		return lost[id].urgency == belowMinimum && (recent || health.Margin() > 0)
 	}
 	// Nothing is gained by keeping a lost holder beside a complete one.

@@ -77,7 +77,7 @@ func (r *Repairer) unprovenPin(d api.Doubt) (pin api.Pin, wait time.Duration, er
 	case r.Peers.Paused():
 		return pin, untilMaintenanceEnds, nil
 	}
-	return pin, max(0, r.BelowMaxGrace-r.Relocator.Wall().Sub(d.Since)), nil
+	return pin, max(0, r.Limits.Current().BelowMaxGrace-r.Relocator.Wall().Sub(d.Since)), nil
 }
 
 // trustedCopies counts the holders of a pin that are neither lost nor failing storage proofs.

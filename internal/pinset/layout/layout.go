@@ -102,3 +102,11 @@ func (l Layout) FetchSize() (bytes uint64, known bool) {
 	}
 	return 0, !l.StoresBlocks()
 }
+
+// RebuildFactor returns the bytes that a new holder reads for each that it stores, if it cannot copy from the old one.
+func (l Layout) RebuildFactor() uint64 {
+	if l.Coded() {
+		return uint64(l.pin.Stripe.Erasure.Data())
+	}
+	return 1
+}

@@ -36,6 +36,10 @@ var table = []row{
 	{key: "pinsvc.origins", assign: func(to, from *config.Config) { to.PinsvcOrigins = from.PinsvcOrigins }},
 	{key: "ipfsproxy.origins", assign: func(to, from *config.Config) { to.ProxyOrigins = from.ProxyOrigins }},
 	{key: gatewayURLsKey, assign: func(to, from *config.Config) { to.GatewayURLs = from.GatewayURLs }},
+	{key: "repair.bytes_per_second", assign: func(to, from *config.Config) { to.RepairBytes = from.RepairBytes }},
+	{key: "repair.pins_per_second", assign: func(to, from *config.Config) { to.RepairRate = from.RepairRate }},
+	{key: "repair.below_min_grace", needs: "repair.below_max_grace", assign: func(to, from *config.Config) { to.BelowMinGrace = from.BelowMinGrace }},
+	{key: "repair.below_max_grace", needs: "repair.below_min_grace", assign: func(to, from *config.Config) { to.BelowMaxGrace = from.BelowMaxGrace }},
 }
 
 func isOrigins(key string) bool { return strings.HasSuffix(key, ".origins") }

@@ -20,7 +20,7 @@ var common = []string{"internal/operation", "internal/shard/defaultcode", "inter
 	"internal/sickness", "internal/storage/gcwatch", "internal/pinset/managed",
 	"internal/pinset/filename",
 	"internal/content/sourcegateway", "internal/parse/retryafter",
-	"internal/replica/factors", "internal/replica/spread",
+	"internal/replica/factors", "internal/replica/spread", "internal/replica/pacing",
 }
 
 // with returns base and more as a new list.
@@ -142,6 +142,7 @@ var layers = []layer{
 	{pkg: "internal/apps/takedown", may: []string{"internal/content", "internal/http/auth", "internal/parse/reported", "internal/pinset/denyrules"}, why: whyFeature},
 	{pkg: "internal/pinset/importer", may: []string{"restapi", "state", "internal/pinset/backup", "internal/pinset/managed", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "internal/replica/factors", why: whySupport},
+	{pkg: "internal/replica/pacing", why: whySupport},
 	{pkg: "internal/pinset/settings", may: []string{"config", "internal/observe/drift", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "internal/pinset/records", may: []string{"state"}, why: whyFeature},
 	{pkg: "internal/content", may: []string{"node/contract", "internal/storage/scratch", "internal/content/dag", "internal/denylist", "internal/content/peerread", "internal/content/readahead"}, why: whyFeature},

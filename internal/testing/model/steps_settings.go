@@ -26,6 +26,7 @@ func settingKinds() []kind {
 func (r *run) changeSettings(s Step) {
 	user := fmt.Sprint("user", s.Seed%1000)
 	want := map[string]string{"replication.max": fmt.Sprint(defaultCopies + s.Seed%2), "ipfs.gateway_urls": fmt.Sprintf("https://gateway-%d.example", s.Seed)}
+	want["repair.bytes_per_second"], want["repair.pins_per_second"] = fmt.Sprint(10+s.Seed%90, " MiB"), fmt.Sprint(50+s.Seed%950)
 	change := api.SettingsChange{Set: maps.Clone(want)}
 	want["http.users"], change.Set["http.users"] = user, user+":password-of-"+user
 	r.insist(func(ctx context.Context) error { return ignore(r.admin("").ChangeSettings(ctx, change)) })

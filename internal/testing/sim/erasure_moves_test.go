@@ -292,7 +292,7 @@ func TestStripeMovesResumeAfterALongOutage(t *testing.T) {
 	})
 }
 
-// In maintenance, nothing else removes the allocations that a returning peer has made useless.
+// Even in maintenance, the allocations that a returning peer has made useless give way to a repair.
 func TestStripeMovesFreeTheOnlySparePeer(t *testing.T) {
 	slow.Test(t)
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
@@ -315,6 +315,8 @@ func TestStripeMovesFreeTheOnlySparePeer(t *testing.T) {
 				t.Fatalf("the spare peer has %+v, want a lost shard with high priority", shard)
 			}
 		}
+		spare.fault.Store(nil)
+		time.Sleep(2 * time.Minute) // a delayed fetch cannot be cancelled
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -187,6 +188,7 @@ func TestCrashDuringAReboot(t *testing.T) {
 			c.Pin(leader, number, options)
 		}
 		c.AwaitSettled()
+		c.WithdrawBlocks([]cid.Cid{Cid(0).Cid})
 		held := c.allocatedTo(stopped)
 		stopped.Stop()
 		time.Sleep(rebootTime)

@@ -1,0 +1,2 @@
+// Package pacing gives the leader the grace periods and rate limits of repair, which can change while it runs.
+package pacing
