@@ -140,6 +140,10 @@ func (c *conditions) current(wall time.Time) []api.Condition {
 			found = append(found, source()...)
 		}
 	}
+	if slices.ContainsFunc(found, func(c api.Condition) bool { return c.Name == api.AlertNotMember }) {
+		// The cluster may well have a leader, and the remedy for a lost quorum would split it.
+		found = slices.DeleteFunc(found, func(c api.Condition) bool { return c.Name == api.AlertNoLeader })
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	since := make(map[[2]string]time.Time, len(found))

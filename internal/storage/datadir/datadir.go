@@ -137,7 +137,9 @@ func Removed(dir string) error {
 
 // JoinAgain returns instructions for a peer that is no longer a member.
 func JoinAgain(dir string) string {
-	return fmt.Sprintf("to join again, stop it, move %s away, and repeat its first start: 'cluster-service join TOKEN' or 'daemon --init'", dir)
+	return fmt.Sprintf("to join again, stop it, move %s away, and repeat its first start: 'cluster-service join TOKEN' or 'daemon --init'. "+
+		"With Docker Compose, for a drained peer NAME: 'docker compose rm -sf NAME', 'docker volume rm holdfast_NAME' "+
+		"(this deletes its data), and 'docker compose up -d NAME'", dir)
 }
 
 // mayBootstrap rejects a data directory that already belongs to a cluster.
