@@ -41,7 +41,9 @@ func (t *Tracker) Conditions() []api.Condition {
 		"incomplete on this peer, and no other peer has supplied the missing blocks yet")
 	add(api.Condition{Name: api.AlertPinsUnusable}, n[record.KindUnusable], t.sample(api.StatusPinError, record.KindUnusable),
 		"for content that cannot be pinned, so retries cannot succeed")
-	if deadline, late := t.scrubber.Late(); late {
+	// A scrub that a jump of the clock has made due gets its usual time.
+	if deadline, late := t.scrubber.Late(); late && !t.reconciler.clock.skipped(deadline, t.scrubber.Period()) {
+		t.reconciler.clock.toWall(&deadline)
 		out = append(out, alerts.Raise(api.Condition{Name: api.AlertScrubLate,
 			Detail: "this peer should have verified all its blocks by " + deadline.UTC().Format(time.RFC3339)})...)
 	}

@@ -59,6 +59,7 @@ func (t *Tracker) RecoverAll() iter.Seq2[api.PinInfo, error] {
 				yield(api.PinInfo{}, err)
 				return
 			}
+			t.reconciler.clock.statusesToWall(infos)
 			for _, info := range infos {
 				if !yield(info, nil) {
 					return

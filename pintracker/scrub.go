@@ -15,11 +15,20 @@ type Scrubbed = scrub.Totals
 func (t *Tracker) Scrub(req api.ScrubRequest) (api.Scrub, error) {
 	out, err := t.scrubber.Control(req)
 	out.Peer, out.PinsUnmended = t.reconciler.self, t.reconciler.store.Tally()[record.KindUnrepaired]
+	t.reconciler.clock.toWall(out.Began, out.Next)
+	if out.Last != nil {
+		out.Last = new(*out.Last)
+		t.reconciler.clock.toWall(&out.Last.Began, &out.Last.Ended)
+	}
 	return out, err
 }
 
 // Scrubbed returns the counters and progress of block verification, without disk access.
-func (t *Tracker) Scrubbed() Scrubbed { return t.scrubber.Total() }
+func (t *Tracker) Scrubbed() Scrubbed {
+	total := t.scrubber.Total()
+	t.reconciler.clock.toWall(&total.Ended)
+	return total
+}
 
 // Held returns how many pins, blocks and bytes this peer has pinned, without disk access.
 func (t *Tracker) Held() api.Held { return t.reconciler.store.Tally().Held() }

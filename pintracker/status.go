@@ -43,7 +43,9 @@ func (t *Tracker) readStatuses(read func() ([]store.Entry, error)) ([]api.PinInf
 	t.fetcher.outage.annotate(infos)
 	t.fetcher.shallow.requestSizes(infos)
 	t.recounter.request(infos)
-	return infos, t.reconciler.syncCompleted(infos)
+	err = t.reconciler.syncCompleted(infos) // it needs the ticks
+	t.reconciler.clock.statusesToWall(infos)
+	return infos, err
 }
 
 // syncCompleted makes the claims that infos list as completed durable. They are reported as pinned, so

@@ -101,6 +101,7 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPinAge, Rand: cfg.Rand, Self: cfg.Self, OneLane: records.OldLayout,
 			NamespaceLanes: deps.NamespaceLanes},
 		ops: map[string]*op{}}
+	r.policy.Ahead = r.clock.ahead
 	if source, ok := deps.Source.(claimSource); ok {
 		r.policy.ClaimsOn = source.ClaimsOn
 	}

@@ -211,7 +211,7 @@ const restoreQuiet = 10 * time.Minute
 
 // Restoring reports whether claims are being restored from a backup, so that a missing claim may yet arrive.
 func (c *Decider) Restoring() bool {
-	return time.Since(time.Unix(0, c.lastRestore.Load())) < restoreQuiet
+	return time.Since(time.Unix(0, c.lastRestore.Load())).Abs() < restoreQuiet // the clock may have been set back
 }
 
 // placeImport chooses the holders of an imported pin. An existing pin keeps its holders, because

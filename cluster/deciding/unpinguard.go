@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 )
 
 // Guard configures how many pins one user may unpin before further unpins need confirmation. See
@@ -121,6 +122,12 @@ func (u *Unpins) account(by api.Caller, now time.Time) *api.UnpinAccount {
 func (u *Unpins) decay(a *api.UnpinAccount, now time.Time) {
 	if passed := now.Sub(a.At); passed > 0 {
 		a.Net *= math.Exp(-float64(passed) / float64(u.cfg.Window))
+	} else if walltime.Misdated(a.At, now) { // a confirmation must not outlast its window
+		for _, at := range []*time.Time{&a.Meant, &a.Used} {
+			if !at.IsZero() {
+				*at = at.Add(passed)
+			}
+		}
 	}
 	a.At = now
 	if !a.Asked.IsZero() && a.Net < u.limit(a)/2 {

@@ -48,7 +48,7 @@ func (n *Node) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 		return data, err
 	}
 	wait := clusterTimeout
-	if time.Since(time.Unix(0, n.lastMiss.Load())) < 2*clusterTimeout {
+	if time.Since(time.Unix(0, n.lastMiss.Load())).Abs() < 2*clusterTimeout {
 		wait = clusterShortTimeout
 	}
 	data, err := n.readBlock(ctx, c, nil, wait)

@@ -62,6 +62,9 @@ func (e *Expirer) housekeep(ctx context.Context) error {
 	if err := e.trimAudit(ctx, now); err != nil {
 		return fmt.Errorf("trim the audit log: %w", err)
 	}
+	if err := e.redateMaintenance(ctx, e.Clock.Agreed()); err != nil {
+		return err
+	}
 	return e.resumeUsage(ctx, e.Clock.Agreed()) // the time by which usage is counted; now omits a lone peer's jumps
 }
 

@@ -39,6 +39,8 @@ type source struct {
 	retryDelay time.Duration
 	idleRounds int  // consecutive rounds without a move
 	blocked    bool // an overfull peer cannot give up pins now
+
+	lastEnd, lastEndSeen time.Time // the stored end of the last rebalance, and when this term first read it
 }
 
 // Due returns the pins to move off overfull peers.
@@ -89,10 +91,17 @@ func (src *source) Due() *mover.Work {
 		Done: func(failed int) { src.finishRound(order, found, failed, src.Totals.Picture().Moved > moved) }}
 }
 
+// coolingDown reports whether the last rebalance has ended recently. A wrong clock may have dated it in the future.
+func (src *source) coolingDown(ended time.Time) bool {
+	if !ended.Equal(src.lastEnd) {
+		src.lastEnd, src.lastEndSeen = ended, time.Now()
+	}
+	return max(src.Peers.Now().Sub(ended), time.Since(src.lastEndSeen)) < autoCooldown
+}
+
 // autoStart returns work that starts a rebalance, if the imbalance exceeds Threshold.
 func (src *source) autoStart(last api.RebalanceOrder) *mover.Work {
-	if src.Threshold == 0 || src.Peers.Now().Sub(last.Ended) < autoCooldown ||
-		allocator.NewBalance(src.Pins.Peers(nil)).Imbalance() <= src.Threshold {
+	if src.Threshold == 0 || src.coolingDown(last.Ended) || allocator.NewBalance(src.Pins.Peers(nil)).Imbalance() <= src.Threshold {
 		return nil
 	}
 	return &mover.Work{Why: "automatic rebalance", AtOnce: 1, Totals: &mover.Totals{},

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -130,11 +131,10 @@ func (p *stuckPins) conditions(subject string) []api.Condition {
 
 // countStuck counts the stuck pins that are old enough: the cluster's and the tenants'.
 func countStuck(stuck map[api.Cid]stuckPin, now time.Time) (own, tenants stuckPins) {
-	latest := now.Add(-stuckAge).Unix()
 	roots := map[api.Cid]bool{}
 	for c, pin := range stuck {
 		switch {
-		case pin.requested > latest:
+		case !walltime.Elapsed(time.Unix(pin.requested, 0), now, stuckAge):
 		case pin.root.Defined():
 			if _, itself := stuck[pin.root]; !itself && !roots[pin.root] {
 				roots[pin.root] = true

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 )
 
 const unprovenParallel = 8
@@ -76,6 +77,8 @@ func (r *Repairer) unprovenPin(d api.Doubt) (pin api.Pin, wait time.Duration, er
 		return pin, 0, nil
 	case r.Peers.Paused():
 		return pin, untilMaintenanceEnds, nil
+	case walltime.Misdated(d.Since, r.Relocator.Wall()):
+		return pin, 0, nil
 	}
 	return pin, max(0, r.Limits.Current().BelowMaxGrace-r.Relocator.Wall().Sub(d.Since)), nil
 }

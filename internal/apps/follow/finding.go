@@ -32,12 +32,21 @@ func earlier(a, b time.Time) time.Time {
 
 // finding is what one lookup has found out about a name.
 type finding struct {
-	siteVersion       // as far as the lookup got; Pin is set if the target is known to be complete
-	err         error // of the lookup
+	siteVersion               // as far as the lookup got; Pin is set if the target is known to be complete
+	err         error         // of the lookup
+	ahead       time.Duration // how far Resolved is after the real start of the lookup
 }
 
 func (found resolution) finding(begun time.Time, err error) finding {
-	return finding{found.siteVersion(begun), err}
+	return finding{siteVersion: found.siteVersion(begun), err: err}
+}
+
+// orderAfter makes f later than a lookup that preceded it, even if a clock that was ahead has dated that one.
+func (f *finding) orderAfter(earlier time.Time) {
+	if !f.Resolved.After(earlier) {
+		next := earlier.Add(time.Nanosecond)
+		f.Resolved, f.ahead = next, f.ahead+next.Sub(f.Resolved)
+	}
 }
 
 func (f finding) withdrawn() bool { return errors.As(f.err, new(noDNSLinkError)) }
@@ -68,9 +77,9 @@ func (f finding) applyTo(v siteVersion) siteVersion {
 	case f.contradicts(v) && (f.withdrawn() || f.Pin.Defined()):
 		v.Until = longAgo()
 	case f.contradicts(v):
-		v.Until = earlier(v.Until, f.Resolved.Add(updateGrace))
+		v.Until = earlier(v.Until, f.Resolved.Add(updateGrace-f.ahead))
 	case v.Until.IsZero():
-		v.Until = f.Resolved.Add(outageGrace)
+		v.Until = f.Resolved.Add(outageGrace - f.ahead)
 	}
 	return v
 }

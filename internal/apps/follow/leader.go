@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 	registry "github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -172,7 +173,7 @@ func (l *Leader) failing(subject string) []api.Condition {
 		if tenants == (w.namespace == api.DefaultNamespace) {
 			continue
 		}
-		if _, health := w.status(); health.LastError != "" && now.Sub(health.FailingSince) >= alertAfter {
+		if _, health := w.status(); health.LastError != "" && walltime.Elapsed(health.FailingSince, now, alertAfter) {
 			failing.Add(w.name, w.namespace, health.FailingSince)
 		}
 	}

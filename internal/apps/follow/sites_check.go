@@ -132,11 +132,9 @@ func (s *Sites) find(ctx context.Context, state *siteState) (found finding, err 
 	r := *newest.of
 	r.options.Origins = nil // an unreachable one would delay the check
 	begun := s.deps.Wall().UTC()
-	if !begun.After(newest.Resolved) { // another peer's clock is ahead
-		begun = newest.Resolved.Add(time.Nanosecond)
-	}
 	resolved, lookupErr := s.deps.resolve(ctx, &r)
 	found = resolved.finding(begun, lookupErr)
+	found.orderAfter(newest.Resolved)
 	if lookupErr == nil && slices.ContainsFunc(state.candidates, func(c candidate) bool { return !found.pointsTo(c.siteVersion) || !s.deps.stillPinned(c) }) {
 		found.Pin, err = s.deps.completePin(ctx, found.siteVersion)
 	}

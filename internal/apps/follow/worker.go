@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 	registry "github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -186,6 +187,9 @@ func (w *worker) check(ctx context.Context, r *record) (*record, error) {
 	found, err := w.deps.resolve(ctx, r)
 	<-w.lookups
 	result := found.finding(begun, err)
+	for _, earlier := range []time.Time{r.Resolved, r.Complete.Resolved, r.Shared.Resolved} {
+		result.orderAfter(earlier)
+	}
 	if err != nil {
 		_, _ = w.deps.update(ctx, w.namespace, w.name, func(r *record) { r.note(result) }) // repeated with the failed check
 		signal(w.republish)
@@ -197,7 +201,7 @@ func (w *worker) check(ctx context.Context, r *record) (*record, error) {
 	next, err := w.deps.update(ctx, w.namespace, w.name, func(r *record) {
 		if r.Path, r.Keys, r.Alias = found.path, found.keys, found.alias; r.Target != found.target {
 			r.Target, r.Seen, r.SyncedAt, w.poll = found.target, w.deps.now(), time.Time{}, 0
-			r.Resolved = begun
+			r.Resolved = result.Resolved
 		}
 		r.note(result)
 	})
@@ -230,7 +234,7 @@ func (w *worker) report(ctx context.Context, failure error, checked bool) {
 	w.health = health
 	w.mu.Unlock()
 	_, err := w.deps.update(ctx, w.namespace, w.name, func(r *record) {
-		if failure == nil || r.FailingSince.IsZero() && now.Sub(health.FailingSince) >= alertAfter {
+		if failure == nil || r.FailingSince.IsZero() && walltime.Elapsed(health.FailingSince, now, alertAfter) {
 			r.FailingSince, r.LastError = health.FailingSince, health.LastError
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 )
 
 // repairInterval is the time between passes over all selected entries, which pin those that are missing.
@@ -247,7 +248,7 @@ func (r *run) advance(ctx context.Context, superseded bool) error {
 
 // repair pins the selected entries that were refused or that a user has unpinned, if that is due.
 func (r *run) repair(ctx context.Context) error {
-	if !r.Applied.Root.Defined() || !r.Refused.Quota && r.Wall().Sub(r.Repaired) < repairInterval {
+	if !r.Applied.Root.Defined() || !r.Refused.Quota && !walltime.Elapsed(r.Repaired, r.Wall(), repairInterval) {
 		return nil
 	}
 	from, to, err := r.open(ctx, version{}, r.Applied)

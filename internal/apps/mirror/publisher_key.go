@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 
@@ -176,7 +177,7 @@ func (w *worker) announceDerived(ctx context.Context, publication api.Publicatio
 		return fmt.Errorf("the cluster lacks the key of %s, which is in no export; add it with 'cluster-ctl backup restore --identity' or 'name import', "+
 			"or move to a new name with 'cluster-ctl pinset rekey' or by publishing again after 'pinset unpublish'", publication.Name)
 	}
-	if now := w.Wall(); !now.Before(w.importAt) {
+	if now := time.Now(); !now.Before(w.importAt) {
 		w.importAt = now.Add(retryInterval)
 		name, err := w.manage(ctx, newLabel(), key, publication)
 		if err == nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 	registry "github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
@@ -207,6 +208,9 @@ func (w *worker) commit(ctx context.Context, previous cid.Cid, index pinindex.In
 // signs only a stored root and sequence, so two leaders never give one sequence different roots.
 func (w *worker) sign(ctx context.Context, key crypto.PrivKey, publication api.Publication) error {
 	now := w.Wall()
+	if walltime.Misdated(w.renewAt.Add(-renewInterval), now) {
+		w.renewAt, w.repeatAt = time.Time{}, time.Time{}
+	}
 	if !publication.Root.Defined() || publication.Root == w.announced && now.Before(w.renewAt) {
 		return nil
 	}

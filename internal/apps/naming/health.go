@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 )
 
 const (
@@ -65,7 +66,7 @@ func (l *Leader) failing(subject string) []api.Condition {
 	defer l.mu.Unlock()
 	for key, r := range l.renewers {
 		f := cmp.Or(r.putFailure, r.maintainFailure)
-		if tenants != (key.Namespace == api.DefaultNamespace) && f.message != "" && !now.Before(f.alertAt) {
+		if tenants != (key.Namespace == api.DefaultNamespace) && f.message != "" && walltime.Elapsed(f.since, now, f.alertAt.Sub(f.since)) {
 			failing.Add(key.Name, key.Namespace, f.since)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/boxo/ipns"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
 
@@ -87,7 +88,7 @@ func (l *Leader) overtake(ctx context.Context, e entry, found content) error {
 		switch {
 		case !superseded(r):
 			return errUnchanged
-		case found.path != r.Path && (r.Standby || l.now().Sub(r.Updated) > takeover):
+		case found.path != r.Path && (r.Standby || walltime.Elapsed(r.Updated, l.now(), takeover)):
 			return fmt.Errorf("another node with this key has published %s with the sequence %d; publish again to replace that, or remove the name",
 				found.path, found.sequence)
 		case r.Standby:

@@ -11,6 +11,8 @@ type entry struct {
 	id string
 	// record is changed only under both the lock and store.mu, so either suffices to read it.
 	record record
+	// saved is when record was written or loaded, on the monotonic clock. It ends an upload that a wrong clock has dated.
+	saved time.Time
 
 	held      chan struct{} // has an element while the entry is locked
 	mu        sync.Mutex
@@ -18,7 +20,7 @@ type entry struct {
 }
 
 func newEntry(id string, r record) *entry {
-	return &entry{id: id, record: r, held: make(chan struct{}, 1)}
+	return &entry{id: id, record: r, saved: time.Now(), held: make(chan struct{}, 1)}
 }
 
 // interruptInterval is how often a request that waits for an upload's lock interrupts the request

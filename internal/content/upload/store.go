@@ -190,7 +190,7 @@ func (s *store) save(e *entry, r record) error {
 	if r.Root != nil {
 		s.unreserveLocked(e.record)
 	}
-	e.record = r
+	e.record, e.saved = r, time.Now()
 	return nil
 }
 
@@ -272,7 +272,8 @@ func (s *store) sweep() {
 		if e.record.Root != nil {
 			finished++
 		}
-		if (!now.Before(e.record.Expires) || e.record.Root != nil && finished > maxFinished) && e.tryLock() {
+		expired := !now.Before(e.record.Expires) || time.Since(e.saved) >= lifetime
+		if (expired || e.record.Root != nil && finished > maxFinished) && e.tryLock() {
 			stale = append(stale, e)
 		}
 	}

@@ -102,7 +102,7 @@ func (l *failureList) remove(id string) {
 // failed records a failed attempt, and schedules the next one or abandons the message. makeRoom
 // abandons it after its last retry even if retryPeriod has not passed.
 func (l *failureList) failed(f state.WebhookFailure, problem string, now time.Time, makeRoom bool) (abandoned bool) {
-	if f.Attempts++; f.Attempts == 1 {
+	if f.Attempts++; f.Attempts == 1 || f.FirstAttempt.After(now) {
 		f.FirstAttempt = now
 	}
 	f.LastAttempt, f.Error, f.NextAttempt = now, problem, time.Time{}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -36,11 +37,17 @@ type queue struct {
 
 	recovered bool // the circuit breaker closed after the last round of early retries
 	expedited time.Time
+	latest    time.Time // the latest reading of the clock, or else the last stored failure
 }
 
 func newQueue(status api.WebhookStatus, failures []state.WebhookFailure) *queue {
 	q := &queue{status: status, committed: status, failures: newFailureList(failures), pace: pace{concurrency: firstConcurrency},
 		read: status.Cursor, first: map[string]api.EventID{}}
+	for _, f := range q.failures.waiting {
+		if f.LastAttempt.After(q.latest) {
+			q.latest = f.LastAttempt
+		}
+	}
 	if status.State == api.WebhookFailing {
 		q.pace.failures = breakerFailures
 	}
@@ -67,6 +74,7 @@ func (q *queue) full() bool { return q.failures.retrying()+len(q.first) >= maxRe
 // next returns the delivery to start now, if fewer than limit are in progress. Otherwise it returns nil and
 // the time to call it again, which is zero if only an event or a result can change the answer.
 func (q *queue) next(now time.Time, limit int) (*delivery, time.Time) {
+	q.followClock(now)
 	switch {
 	case q.status.State == api.WebhookDisabled || q.sending >= min(limit, q.pace.limit()):
 		return nil, time.Time{}
@@ -95,6 +103,15 @@ func (q *queue) next(now time.Time, limit int) (*delivery, time.Time) {
 	return d, time.Time{}
 }
 
+// followClock ends the delays that were counted from a clock that has been set back since.
+func (q *queue) followClock(now time.Time) {
+	if walltime.Misdated(q.latest, now) {
+		q.failures.expedite(now)
+		q.pace.probeAt, q.pace.retryAfter, q.expedited = time.Time{}, time.Time{}, time.Time{}
+	}
+	q.latest = now
+}
+
 // nextRetry returns when the next retry is due. Retries run ahead of their schedule after the endpoint has
 // recovered, and while they hold up new events.
 func (q *queue) nextRetry(now time.Time) (time.Time, bool) {
@@ -116,6 +133,7 @@ func (q *queue) nextRetry(now time.Time) (time.Time, bool) {
 
 // finish records the result of a delivery, and reports whether its message was abandoned.
 func (q *queue) finish(d *delivery, result Result, now time.Time) (abandoned bool) {
+	q.followClock(now)
 	q.sending--
 	delete(q.first, d.ID)
 	if d.Type == api.EventWebhookGap && d.Attempts == 0 {

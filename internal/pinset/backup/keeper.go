@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -155,7 +156,7 @@ func (k *Keeper) caughtUp(ctx context.Context) bool {
 // untilDue returns the time until the next backup. It uses the file names, so the schedule survives
 // restarts.
 func (k *Keeper) untilDue(now time.Time) (time.Duration, error) {
-	files, err := k.list()
+	files, err := k.list(now)
 	if err != nil || len(files) == 0 {
 		return 0, err
 	}
@@ -175,7 +176,7 @@ func (k *Keeper) Backup(ctx context.Context, now time.Time) error {
 	if k.mistake != "" {
 		return errors.New(k.mistake)
 	}
-	files, err := k.list()
+	files, err := k.list(now)
 	if err != nil {
 		return err
 	}
@@ -265,7 +266,7 @@ func (k *Keeper) verify(f backupFile) (Tenants, error) {
 // the backup with the highest log index, because this peer's pinset may be behind after a power
 // failure or without a leader.
 func (k *Keeper) prune(good backupFile) error {
-	files, err := k.list()
+	files, err := k.list(good.at)
 	if err != nil {
 		return err
 	}
@@ -319,8 +320,9 @@ func (k *Keeper) clusterTag() string {
 	}, id[:min(len(id), 8)])
 }
 
-// list creates the directory if needed and returns this cluster's backups, newest first.
-func (k *Keeper) list() ([]backupFile, error) {
+// list creates the directory if needed and returns this cluster's backups, newest first. Those dated in the future
+// come last, or they would displace every later backup.
+func (k *Keeper) list(now time.Time) ([]backupFile, error) {
 	if err := k.fs.MkdirAll(k.config.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create backup directory: %w", err)
 	}
@@ -335,7 +337,8 @@ func (k *Keeper) list() ([]backupFile, error) {
 		}
 	}
 	slices.SortFunc(out, func(a, b backupFile) int { return cmp.Or(b.at.Compare(a.at), cmp.Compare(b.index, a.index)) })
-	return out, nil
+	future := max(0, slices.IndexFunc(out, func(f backupFile) bool { return !walltime.Misdated(f.at, now) }))
+	return slices.Concat(out[future:], out[:future]), nil
 }
 
 func parseName(name, cluster string) (backupFile, bool) {

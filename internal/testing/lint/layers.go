@@ -20,7 +20,7 @@ var common = []string{"internal/operation", "internal/shard/defaultcode", "inter
 	"internal/sickness", "internal/storage/gcwatch", "internal/pinset/managed",
 	"internal/pinset/filename",
 	"internal/content/sourcegateway", "internal/parse/retryafter",
-	"internal/replica/factors", "internal/replica/spread", "internal/replica/pacing",
+	"internal/replica/factors", "internal/replica/spread", "internal/replica/pacing", "internal/util/walltime",
 }
 
 // with returns base and more as a new list.

@@ -40,7 +40,7 @@ func (f diskFullFS) Unwrap() vfs.FS { return f.FS }
 // until there is space, because Pebble exits if it cannot create one.
 func (f diskFullFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	table := strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".blob")
-	if table && time.Since(time.Unix(0, f.lastFailure.Load())) < diskFullRetry {
+	if table && time.Since(time.Unix(0, f.lastFailure.Load())).Abs() < diskFullRetry {
 		time.Sleep(diskFullRetry)
 	}
 	file, err := f.FS.Create(name, category)

@@ -70,7 +70,7 @@ func (s *suspects) report(path string) {
 // write is best effort: a later read finds the fault again.
 func (s *suspects) write(text string) {
 	now, last := time.Now().UnixNano(), s.last.Load()
-	if time.Duration(now-last) < suspectInterval || !s.last.CompareAndSwap(last, now) {
+	if time.Duration(now-last).Abs() < suspectInterval || !s.last.CompareAndSwap(last, now) {
 		return
 	}
 	if _, err := s.fs.Stat(s.path(lockFile)); err == nil { // otherwise the disk is not mounted

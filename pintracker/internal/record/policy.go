@@ -26,6 +26,8 @@ type Policy struct {
 	Self           peer.ID       // this peer
 	OneLane        func() bool   // reports whether all pins must wait in lane 0; may be nil
 	NamespaceLanes func() bool   // reports whether a namespace keeps its lane in every class; may be nil
+	// Ahead returns how far the times of the records are ahead of those of the pins. It may be nil.
+	Ahead func() time.Duration
 	// ClaimsOn returns the claims on a CID. It may be nil.
 	ClaimsOn func(cid.Cid) ([]api.Claim, error)
 }
@@ -145,7 +147,11 @@ func (p *Policy) queued(rec Record, pin api.Pin, now int64) Record {
 	rec = Record{Status: api.StatusPinQueued, Since: now, Mode: pin.Mode, Form: pin.Form(), Converting: rec.Converting,
 		Due: now, Blocks: rec.Blocks, Bytes: rec.Bytes, LastBlock: rec.LastBlock, Claims: rec.Claims}
 	rec.setPin(pin, partOf(pin, p.Self), p.lane(pin, rec.Claims.Shared), p.keepsLane(pin))
-	if time.Unix(0, now).Sub(pin.Timestamp) < p.YoungFor {
+	age := time.Unix(0, now).Sub(pin.Timestamp)
+	if p.Ahead != nil {
+		age -= p.Ahead()
+	}
+	if age < p.YoungFor {
 		rec.rank = rankYoung
 	}
 	rec.rank = rankOf(pin, rec.rank)

@@ -142,6 +142,9 @@ func (s *Scrubber) runFullScrubs(ctx context.Context) error {
 	return nil
 }
 
+// clockInterval is how soon a waiting scrub notices that the clock was set forward.
+const clockInterval = 10 * time.Minute
+
 // step waits until the next full scrub is due or runs the current one, until it ends or a start or
 // pause request interrupts it.
 func (s *Scrubber) step(ctx context.Context) error {
@@ -167,7 +170,7 @@ func (s *Scrubber) step(ctx context.Context) error {
 	case err != nil:
 		return err
 	case wait > 0:
-		backoff.Sleep(ctx, wait)
+		backoff.Sleep(ctx, min(wait, clockInterval))
 		return nil
 	}
 	s.scrubPacks(ctx, current)
@@ -286,6 +289,9 @@ func (p *progress) status(now int64) api.Scrub {
 func clamp(read, held api.Amount) api.Amount {
 	return api.Amount{Pins: min(read.Pins, held.Pins), Blocks: min(read.Blocks, held.Blocks), Bytes: min(read.Bytes, held.Bytes)}
 }
+
+// Period returns the time between two scheduled scrubs.
+func (s *Scrubber) Period() time.Duration { return s.progress.every }
 
 // Late returns when a full scrub should have ended, and whether that time has passed. It does not block.
 func (s *Scrubber) Late() (deadline time.Time, late bool) {

@@ -1,0 +1,2 @@
+// Package walltime compares stored times with a clock that may have been set back since.
+package walltime
