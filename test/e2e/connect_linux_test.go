@@ -103,6 +103,28 @@ func TestMembersBehindDifferentNATs(t *testing.T) {
 	awaitNodeLinks(t, 30*time.Second, late, `"Peer"`, 3)
 }
 
+func TestLostRelayIsReplaced(t *testing.T) {
+	t.Parallel()
+	// The last two join after the first has become the relay.
+	d := startSites(t, fixture.Options{Sites: []fixture.Site{{}, {NAT: "home"}, {NAT: "office"}}})
+	home, office := d.Peers[1], d.Peers[2]
+	d.NewPeer("second").Join()
+	d.NewPeer("third").Join()
+	d.WaitHealthy()
+	home.Run("cluster-ctl", "peers", "transfer-leadership", home.ID.String())
+	d.Peers[0].CutOff()
+	began := time.Now()
+	eventually(t, 25*time.Second, "the two behind NAT reach each other", func(ctx context.Context) error { // the old connection lasts over 30 s
+		for id, err := range office.REST.Peers(ctx) {
+			if err == nil && id.ID == home.ID && id.Error == "" {
+				return nil
+			}
+		}
+		return fmt.Errorf("%s does not answer", home.Name)
+	})
+	t.Logf("after %.1f s", time.Since(began).Seconds())
+}
+
 // reconnectLimit leaves room for a busy machine. Waiting for the old connections takes over 10 s.
 const reconnectLimit = 8 * time.Second
 

@@ -32,6 +32,7 @@ type Mesh struct {
 	dial     dialFunc
 	tasks    sync.WaitGroup // started by Run
 	checking sync.Map       // the connections that Check is watching
+	down     sync.Map       // those of them whose path is down
 
 	mu       sync.Mutex
 	reserved map[network.Conn]bool // the connections to members that relay for this host
@@ -109,12 +110,16 @@ func (m *Mesh) followInterfaces(ctx context.Context) {
 	}
 }
 
-func (m *Mesh) directConns(id peer.ID) []network.Conn {
+func (m *Mesh) conns(id peer.ID) []network.Conn {
 	conns := m.Host.Network().ConnsToPeer(id)
 	if m.Transfers != nil {
 		conns = append(conns, m.Transfers.ConnsToPeer(id)...)
 	}
-	return slices.DeleteFunc(conns, isRelayed)
+	return conns
+}
+
+func (m *Mesh) directConns(id peer.ID) []network.Conn {
+	return slices.DeleteFunc(m.conns(id), isRelayed)
 }
 
 func isRelayed(c network.Conn) bool { return Relayed(c.RemoteMultiaddr()) }

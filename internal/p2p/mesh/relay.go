@@ -154,7 +154,7 @@ type attempt struct {
 
 // chooseRelays returns a random few of this host's relays, or none if they were tried recently: most
 // members that cannot be dialed are down.
-func (m *Mesh) chooseRelays(to peer.ID, mayRelay func(peer.ID) bool) (relays []peer.ID) {
+func (m *Mesh) chooseRelays(to peer.ID, mayRelay func(peer.ID) bool) []peer.ID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	last := m.attempts[to]
@@ -162,12 +162,37 @@ func (m *Mesh) chooseRelays(to peer.ID, mayRelay func(peer.ID) bool) (relays []p
 		return nil
 	}
 	m.attempts[to] = attempt{time.Now(), min(last.pause+RetryInterval, maxRelayPause)}
+	return m.usableRelays(to, mayRelay)
+}
+
+// usableRelays is chooseRelays without the pauses. The caller holds m.mu.
+func (m *Mesh) usableRelays(to peer.ID, mayRelay func(peer.ID) bool) (relays []peer.ID) {
 	for c := range m.reserved {
+		if _, down := m.down.Load(c); down {
+			continue
+		}
 		if via := c.RemotePeer(); len(relays) < relaysPerDial && via != to && !slices.Contains(relays, via) && mayRelay(via) {
 			relays = append(relays, via)
 		}
 	}
 	return relays
+}
+
+// avoidRelay records that the path of a connection is down. If there are other relays, it closes the
+// circuits through that member, which would stay silent for up to a minute.
+func (m *Mesh) avoidRelay(lost network.Conn) {
+	m.down.Store(lost, true)
+	m.mu.Lock()
+	replaceable := m.reserved[lost] && len(m.usableRelays(lost.RemotePeer(), m.Member)) > 0
+	m.mu.Unlock()
+	if !replaceable {
+		return
+	}
+	for _, c := range m.Host.Network().Conns() {
+		if via, _ := c.RemoteMultiaddr().ValueForProtocol(multiaddr.P_P2P); isRelayed(c) && via == lost.RemotePeer().String() {
+			_ = c.Close() // it is closed even on error
+		}
+	}
 }
 
 // preferDirect dials the member at the other end of a relayed connection until there is a direct one,

@@ -43,20 +43,23 @@ func (m *Mesh) Check(ctx context.Context, id peer.ID) {
 			defer m.checking.Delete(c)
 			silent, stop := ping(ctx, c)
 			defer stop()
-			if backoff.Sleep(silent, RetryInterval) && m.dial.awaitRecovery(silent, m.probeAddress(c)) {
+			defer m.down.Delete(c)
+			if backoff.Sleep(silent, RetryInterval) && m.dial.awaitRecovery(silent, m.probeAddress(c), func() { m.avoidRelay(c) }) {
 				m.replace(ctx, c)
 			}
 		})
 	}
 }
 
-// awaitRecovery reports whether the path to a TCP address is down, and is back before ctx ends.
-func (dial dialFunc) awaitRecovery(ctx context.Context, address string) bool {
+// awaitRecovery reports whether the path to a TCP address is down, and is back before ctx ends. It
+// calls wentDown in between.
+func (dial dialFunc) awaitRecovery(ctx context.Context, address string, wentDown func()) bool {
 	first, cancel := context.WithTimeout(ctx, outageAfter)
 	defer cancel()
 	conn, err := dial.hedged(first, "tcp", address)
 	down, roundTrip := NoPath(err), time.Duration(0)
 	if down {
+		wentDown()
 		conn, roundTrip, err = dial.untilAnswered(ctx, "tcp", address)
 	}
 	if err == nil {
@@ -84,7 +87,7 @@ func (m *Mesh) probeAddress(c network.Conn) string {
 // dropSuperseded closes the silent connections that a member had before fresh. It has restarted or
 // moved, and libp2p would go on using the connection that has the most streams.
 func (m *Mesh) dropSuperseded(ctx context.Context, fresh network.Conn) {
-	for _, c := range m.directConns(fresh.RemotePeer()) {
+	for _, c := range m.conns(fresh.RemotePeer()) {
 		if fresh.Stat().Opened.Sub(c.Stat().Opened) > concurrentDials {
 			m.tasks.Go(func() { m.replaceIfSilent(ctx, c) })
 		}

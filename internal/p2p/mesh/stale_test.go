@@ -56,7 +56,7 @@ func TestOnlyAnOutageReplacesAConnection(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			back := time.Now().Add(c.path.down)
-			if replaced := c.path.dialer().awaitRecovery(ctx, ""); replaced != c.replaced || replaced && time.Since(back) > time.Second {
+			if replaced := c.path.dialer().awaitRecovery(ctx, "", func() {}); replaced != c.replaced || replaced && time.Since(back) > time.Second {
 				t.Errorf("%s: replaced is %t, %s after the link", name, replaced, time.Since(back))
 			}
 		})
