@@ -41,6 +41,7 @@ func TestConfigHasNoEgress(t *testing.T) {
 		"autotls":        k.AutoTLS.Enabled.WithDefault(true),
 		"mdns":           k.Discovery.MDNS.Enabled,
 		"port mapping":   !k.Swarm.DisableNatPortMap,
+		"relay":          k.Swarm.Transports.Network.Relay.WithDefault(true),
 		"relay client":   k.Swarm.RelayClient.Enabled.WithDefault(true),
 		"relay service":  k.Swarm.RelayService.Enabled.WithDefault(true),
 		"hole punching":  k.Swarm.EnableHolePunching.WithDefault(true),

@@ -49,7 +49,6 @@ func (c Config) overlay(k *kubo.Config) {
 	k.Gateway.DiagnosticServiceURL = kubo.NewOptionalString("")
 	k.Swarm.DisableBandwidthMetrics = false // "ipfs stats bw" and the web UI show it
 	k.Swarm.RelayService.Enabled = kubo.False
-	k.Swarm.Transports.Network.Relay = kubo.True // for circuits through members; the transport contacts nobody by itself
 	if c.MaxConnections > 0 {
 		k.Swarm.ResourceMgr.Enabled = kubo.True
 		k.Swarm.ResourceMgr.MaxFileDescriptors = kubo.NewOptionalInteger(int64(c.MaxConnections))
@@ -93,6 +92,7 @@ func (c Config) overlayNonPublic(k *kubo.Config) {
 	k.Swarm.DisableNatPortMap = true
 	k.Swarm.EnableHolePunching = kubo.False
 	k.Swarm.RelayClient.Enabled = kubo.False
+	k.Swarm.Transports.Network.Relay = kubo.False
 	k.Internal.Libp2pForceReachability = kubo.NewOptionalString("private") // no AutoNAT probes
 }
 

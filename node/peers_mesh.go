@@ -50,6 +50,10 @@ func (p *peerManager) meshOption(c *libp2p.Config) error {
 		return slices.ContainsFunc(p.config.SwarmListen, func(addr string) bool { return strings.Contains(addr, protocol) })
 	}
 	var options []libp2p.Option
+	if !c.Relay { // Kubo's config turns circuits off
+		options = append(options, libp2p.EnableRelay())
+		c.ConnectionGater = mesh.MemberCircuits{ConnectionGater: c.ConnectionGater, Member: p.isMember}
+	}
 	if listens("/ip6/") {
 		options = append(options, libp2p.IPv6BlackHoleSuccessCounter(nil))
 	}

@@ -189,7 +189,7 @@ func (m *Mesh) avoidRelay(lost network.Conn) {
 		return
 	}
 	for _, c := range m.Host.Network().Conns() {
-		if via, _ := c.RemoteMultiaddr().ValueForProtocol(multiaddr.P_P2P); isRelayed(c) && via == lost.RemotePeer().String() {
+		if isRelayed(c) && relayOf(c.RemoteMultiaddr()) == lost.RemotePeer() {
 			_ = c.Close() // it is closed even on error
 		}
 	}
