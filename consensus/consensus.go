@@ -104,7 +104,7 @@ func New(config Config, deps Deps) (*Log, error) {
 	l.pacer = &pacer{handle: l.handle, watermark: l.applied, stopping: l.stopping, lanes: map[raft.ServerID]*lane{}}
 	l.demander = &demander{handle: l.handle, needed: make(chan struct{}, 1), stopping: l.stopping}
 	l.membership = &membership{handle: l.handle, logger: logger, snapshotForJoin: l.compactor.snapshotForJoin, lastChange: newWatermark(),
-		stopPacing: func(ctx context.Context, id peer.ID) { l.pacer.suspend(ctx, serverID(id), config.HeartbeatTimeout) }}
+		pacer: l.pacer, answerTimeout: config.HeartbeatTimeout}
 	l.leaderLoop = &leaderLoop{handle: l.handle, members: l.membership, failure: l.failure, logger: logger,
 		lead: deps.Lead, barrier: l.ReadIndex, stopping: l.stopping, transferLimit: transferMargin + 2*config.ElectionTimeout}
 	return l, nil

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -17,8 +18,9 @@ type membership struct {
 	handle          *raftHandle
 	logger          *slog.Logger
 	snapshotForJoin func()
-	stopPacing      func(context.Context, peer.ID) // see pacer.suspend
-	lastChange      *watermark                     // see Log.MembersIndex
+	pacer           *pacer
+	answerTimeout   time.Duration // see pacer.suspend
+	lastChange      *watermark    // see Log.MembersIndex
 	decoded         atomic.Pointer[decodedMembers]
 }
 
@@ -64,9 +66,11 @@ func (m *membership) AddLearner(ctx context.Context, id peer.ID) error {
 	return m.handle.change(ctx, func(r *raft.Raft) raft.Future { return r.AddNonvoter(serverID(id), serverAddress(id), 0, 0) })
 }
 
-// AddVoter adds a voter or promotes a learner.
+// AddVoter adds a voter or promotes a learner. It fails with unavailable if the learner stops answering meanwhile.
 func (m *membership) AddVoter(ctx context.Context, id peer.ID) error {
-	m.stopPacing(ctx, id)
+	if err := m.pacer.preparePromotion(ctx, serverID(id), m.answerTimeout); err != nil {
+		return err
+	}
 	return m.handle.change(ctx, func(r *raft.Raft) raft.Future { return r.AddVoter(serverID(id), serverAddress(id), 0, 0) })
 }
 
@@ -83,7 +87,7 @@ func (m *membership) Remove(ctx context.Context, id peer.ID) error {
 	if err := m.checkNotLastVoter(id); err != nil {
 		return err
 	}
-	m.stopPacing(ctx, id)
+	m.pacer.suspend(ctx, serverID(id), m.answerTimeout)
 	return m.handle.change(ctx, func(r *raft.Raft) raft.Future { return r.RemoveServer(serverID(id), 0, 0) })
 }
 
