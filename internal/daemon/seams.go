@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/consensus/libp2ptransport"
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
@@ -57,6 +58,8 @@ type Seams struct {
 	Refuses func(peer.ID) time.Duration
 	// Probe stands in for the cluster swarm's check that a peer responds. It may be nil.
 	Probe func(context.Context, peer.ID) error
+	// Loss stands in for the cluster swarm's measurement of packet loss. It may be nil.
+	Loss func() []api.LinkLoss
 	// Addresses returns the addresses at which other peers reach this one, without the /p2p suffix.
 	Addresses func() []multiaddr.Multiaddr
 	// Listen returns the listener of an HTTP API, by the prefix of its settings, or of the admin socket, "admin".

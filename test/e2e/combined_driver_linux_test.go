@@ -41,8 +41,13 @@ type processes struct {
 
 func startProcesses(t *testing.T, s model.Setup) *processes {
 	c := &processes{t: t, setup: s, stopped: map[*fixture.Peer]bool{}, frozen: map[*fixture.Peer]bool{}, gone: map[*fixture.Peer]bool{}}
+	env := []string{fmt.Sprint("CLUSTER_REPAIR_BELOW_MAX_GRACE=", model.Grace), fmt.Sprint("CLUSTER_PINS_BYTES_PER_SECOND=", s.FetchRate)}
+	if s.Delay > 0 {
+		env = append(env, "CLUSTER_RAFT_HEARTBEAT_TIMEOUT=1s")
+	}
 	c.d = fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), Prepare: func(_ *fixture.Deployment, p *fixture.Peer) { c.prepare(p) },
-		Env: []string{fmt.Sprint("CLUSTER_REPAIR_BELOW_MAX_GRACE=", model.Grace), fmt.Sprint("CLUSTER_PINS_BYTES_PER_SECOND=", s.FetchRate)}})
+		Sites: []fixture.Site{c.site(0), c.site(1), c.site(2)}, Link: fixture.Link{Delay: s.Delay, Rate: float64(s.Rate)},
+		Disks: s.Enables([]string{"faults"}), Env: env})
 	for len(c.peers) < s.Peers {
 		c.Join()
 	}
@@ -59,10 +64,9 @@ func (c *processes) check(err error) {
 
 func diskOf(p *fixture.Peer, disk int) string { return filepath.Join(p.Home, fmt.Sprint("disk", disk)) }
 
+func (c *processes) site(number int) fixture.Site { return fixture.Site{Zone: c.setup.Zone(number)} }
+
 func (c *processes) prepare(p *fixture.Peer) {
-	if zone := c.setup.Zone(len(c.peers)); zone != "" {
-		p.Env = append(p.Env, "CLUSTER_TAGS=zone:"+zone)
-	}
 	var disks []string
 	for disk := range c.setup.Disks {
 		disks = append(disks, diskOf(p, disk))
@@ -101,7 +105,7 @@ func (c *processes) Peers() (peers []model.Peer) {
 }
 
 func (c *processes) Join() model.Peer {
-	member, p := c.live()[0], c.d.NewPeer(fmt.Sprint("peer", len(c.peers)))
+	member, p := c.live()[0], c.d.NewPeerAt(fmt.Sprint("peer", len(c.peers)), c.site(len(c.peers)))
 	c.prepare(p)
 	p.Run("cluster-service", "join", member.Run("cluster-service", "token", "create"))
 	p.Start()
@@ -110,7 +114,7 @@ func (c *processes) Join() model.Peer {
 }
 
 func (*processes) Faults() []string {
-	return []string{"kill a peer", "kill all", "stop a peer", "freeze a peer", "isolate a peer", "cut a link"}
+	return []string{"kill a peer", "kill all", "stop a peer", "freeze a peer", "isolate a peer", "isolate a zone", "cut a link", "lossy peer", "frozen disk"}
 }
 
 func (c *processes) Inject(fault string, seed uint64) {
@@ -121,12 +125,19 @@ func (c *processes) Inject(fault string, seed uint64) {
 		c.kill(live...)
 	case fault == "kill a peer":
 		c.kill(p)
-	case fault == "isolate a peer":
+	case fault == "lossy peer":
+		p.Lose(model.PacketLoss)
+	case fault == "isolate a zone" && p.Zone != nil:
+		p.Zone.CutOff()
+	case fault == "isolate a peer", fault == "isolate a zone":
 		p.CutOff()
 	case fault == "cut a link":
 		p.CutFrom(live[1].Machine)
 	case c.stopped[p] || c.frozen[p]:
+	case fault == "frozen disk":
+		p.FreezeDisk()
 	case fault == "stop a peer":
+		p.ThawDisk()
 		p.Stop()
 		c.stopped[p] = true
 	case fault == "freeze a peer":
@@ -143,16 +154,23 @@ func (c *processes) kill(peers ...*fixture.Peer) {
 }
 
 func (c *processes) Stop(p model.Peer) {
+	c.peers[p.Number].ThawDisk()
 	c.peers[p.Number].Stop()
 	c.stopped[c.peers[p.Number]] = true
 }
 
 func (c *processes) Isolate(p model.Peer) { c.peers[p.Number].CutOff() }
 
+func (c *processes) IsolateZone(p model.Peer) { c.peers[p.Number].Zone.CutOff() }
+
+func (c *processes) FreezeDisks(p model.Peer) { c.peers[p.Number].FreezeDisk() }
+
+func (c *processes) LosePackets(p model.Peer) { c.peers[p.Number].Lose(model.PacketLoss) }
+
 func (c *processes) Heal() {
 	c.d.Heal()
 	for _, p := range c.live() {
-		if c.frozen[p] {
+		if p.ThawDisk(); c.frozen[p] {
 			p.Signal(syscall.SIGCONT)
 		}
 	}
@@ -200,6 +218,7 @@ func (c *processes) LoseDisk(p model.Peer, disk int) {
 }
 
 func (c *processes) Rot(p model.Peer, seed uint64) (rotten []cid.Cid) {
+	c.peers[p.Number].ThawDisk() // or the test itself would wait
 	rng := rand.New(rand.NewPCG(seed, 9))
 	_ = filepath.WalkDir(c.peers[p.Number].Home, func(path string, _ fs.DirEntry, _ error) error { // GC may remove a pack meanwhile
 		if strings.HasSuffix(path, ".car") {

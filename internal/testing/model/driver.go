@@ -41,6 +41,12 @@ type Machines interface {
 	Stop(Peer)
 	// Isolate cuts a peer off from the others.
 	Isolate(Peer)
+	// IsolateZone cuts the zone of a peer off from the other zones.
+	IsolateZone(Peer)
+	// FreezeDisks makes a peer's writes block, as a temporary fault.
+	FreezeDisks(Peer)
+	// LosePackets drops PacketLoss of a peer's packets, as a temporary fault.
+	LosePackets(Peer)
 	// Heal ends all temporary faults and isolation, and waits until the peers that are left serve requests.
 	Heal()
 	// Destroy takes a peer and its disks for good.
@@ -52,6 +58,9 @@ type Machines interface {
 	// Rot flips a bit in some of the peer's stored blocks, and returns those.
 	Rot(p Peer, seed uint64) []cid.Cid
 }
+
+// PacketLoss is the fraction of its packets that a lossy peer loses.
+const PacketLoss = 0.2
 
 // Operator runs the commands that need a peer's machine.
 type Operator interface {

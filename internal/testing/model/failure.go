@@ -16,6 +16,7 @@ const (
 	Unrepaired  Violation = "unrepaired"  // a claim does not get the safety that it asks for
 	WrongForm   Violation = "wrong form"  // a pin does not get the form that its claims ask for
 	Overstated  Violation = "overstated"  // content does not survive what the cluster says
+	Exposed     Violation = "exposed"     // writes or pins depend on a zone, and need not
 	Surplus     Violation = "surplus"     // something exists that nobody asked for, or that was removed
 	Misbilled   Violation = "misbilled"   // the usage of a namespace differs from its claims
 	Unrestored  Violation = "unrestored"  // a snapshot lacks stored content, or cannot be restored

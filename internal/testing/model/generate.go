@@ -27,7 +27,7 @@ type kind struct {
 
 func kinds() []kind {
 	return slices.Concat(pinKinds(), uploadKinds(), serviceKinds(), trashKinds(), siteKinds(), followKinds(), tenantKinds(),
-		takedownKinds(), settingKinds(), trafficKinds(), savingKinds(), peerKinds(), secretKinds(), lossKinds(), checkKinds())
+		takedownKinds(), settingKinds(), trafficKinds(), savingKinds(), peerKinds(), secretKinds(), lossKinds(), outageKinds(), checkKinds())
 }
 
 func kindOf(name string) (kind, bool) {

@@ -41,6 +41,7 @@ func (r *run) audit(collect bool) {
 	r.await(r.checkSettings)
 	r.checkTrees()
 	r.checkDenied()
+	r.checkZones()
 	r.probe()
 	r.result.Reached[stepPrefix+"audit"]++
 }

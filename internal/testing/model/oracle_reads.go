@@ -144,7 +144,7 @@ func (r *run) probe() {
 	if c := r.claims[id]; r.Zones > 0 && c.zoned && c.spare > 0 && !r.warnsOfZones() {
 		victims, check = r.zone(oneOf(r.rng, r.live...).Number), "survives a zone"
 	}
-	left := slices.DeleteFunc(slices.Clone(r.live), func(p Peer) bool { return slices.Contains(victims, p) })
+	left := r.liveExcept(victims...)
 	if len(victims) == 0 || len(left) == 0 {
 		return
 	}
@@ -157,20 +157,28 @@ func (r *run) probe() {
 	for _, p := range victims {
 		r.machines().Isolate(p)
 	}
-	gateway := r.driver.Endpoint(oneOf(r.rng, left...)) // every attempt uses it, so that no other hides its failure
-	read := func(ctx context.Context) error { return r.readGateway(ctx, id, gateway) }
-	began := time.Now()
-	for err := attempt(read); err != nil; err = attempt(read) {
-		if r.expire(time.Now()); !r.isReadable(id) {
-			break
-		}
-		if time.Sleep(2 * time.Second); time.Since(began) > 2*requestTimeout {
-			r.fail(Overstated, id, "%s %s, and cannot be read without the peers %v: %v; the status was: %s", id, check, victims, err, rep.text)
-		}
+	if err := r.readThrough(oneOf(r.rng, left...), id); err != nil {
+		r.fail(Overstated, id, "%s %s, and cannot be read without the peers %v: %v; the status was: %s", id, check, victims, err, rep.text)
 	}
 	r.heal()
 	r.disturb()
 	r.result.Reached[checkPrefix+check]++
+}
+
+// readThrough reads a claim, if that is promised, and ends no fault. Every attempt uses one gateway, so that no
+// other hides its failure.
+func (r *run) readThrough(p Peer, id claimID) (err error) {
+	for began := time.Now(); ; time.Sleep(2 * time.Second) {
+		if r.expire(time.Now()); !r.isReadable(id) {
+			return nil
+		}
+		if time.Since(began) > 2*requestTimeout {
+			return err
+		}
+		if err = attempt(func(ctx context.Context) error { return r.readGateway(ctx, id, r.driver.Endpoint(p)) }); err == nil {
+			return nil
+		}
+	}
 }
 
 // warnsOfZones reports whether the health check says that content may not survive the loss of a zone.

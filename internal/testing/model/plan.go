@@ -28,6 +28,7 @@ type Setup struct {
 	FetchRate  uint64 `json:",omitempty"` // pins.bytes_per_second
 	ChunkBytes int    // of the content; large enough for packs
 	Length     int    // number of steps to generate
+	Topology
 
 	Features   []Feature `json:",omitempty"`
 	Items      []string  `json:",omitempty"` // the part of the pool that the steps use
@@ -72,6 +73,12 @@ var chances = []struct {
 
 // NewPlan returns the plan of a seed.
 func NewPlan(seed uint64) Plan {
+	s := newSetup(seed)
+	s.drawTopology(rand.New(rand.NewPCG(seed, 10)))
+	return Plan{Setup: s}
+}
+
+func newSetup(seed uint64) Setup {
 	rng := rand.New(rand.NewPCG(seed, 0x5e7))
 	s := Setup{Seed: seed, Peers: oneOf(rng, 3, 4, 4, 4, 5, 5, 6), Zones: oneOf(rng, 0, 0, 2, 3), Disks: oneOf(rng, 0, 0, 2, 3),
 		FetchRate: oneOf[uint64](rng, 0, 64<<10), ChunkBytes: 32 << 10, Length: 40}
@@ -91,15 +98,7 @@ func NewPlan(seed uint64) Plan {
 		s.Items = append(s.Items, oneOf(rand.New(rand.NewPCG(seed, 3)), "a", "b"))
 	}
 	s.Namespaces = someOf(rng, []string{api.DefaultNamespace, "alice", "bob"}, oneOf(rng, 1, 1, 2, 2, 3))
-	return Plan{Setup: s}
-}
-
-// Zone returns the zone of a peer, or "" without zones.
-func (s Setup) Zone(number int) string {
-	if s.Zones == 0 {
-		return ""
-	}
-	return fmt.Sprint("zone", number%s.Zones)
+	return s
 }
 
 // Enables reports whether the setup has all the features.
@@ -116,7 +115,7 @@ type Step struct {
 	By        actor  `json:",omitempty"`
 	Item      string `json:",omitempty"`
 	Old       string `json:",omitempty"` // the item that Item replaces or updates
-	Name      string `json:",omitempty"` // of a sync, an IPNS name, a request, an export or a snapshot
+	Name      string `json:",omitempty"` // of a sync, an IPNS name, a request, an export or a snapshot; what is sick
 	Peer      int    `json:",omitempty"`
 	Count     int    `json:",omitempty"`
 
@@ -126,7 +125,7 @@ type Step struct {
 	Protect  bool          `json:",omitempty"`
 	Force    bool          `json:",omitempty"`
 	Outside  bool          `json:",omitempty"` // a node outside the cluster offers the item
-	For      time.Duration `json:",omitempty"` // until the expiry, of a trash, or to wait
+	For      time.Duration `json:",omitempty"` // until the expiry, of a trash or an outage, or to wait
 
 	// Everywhere asks for a copy on every peer. The model expects only the default replication of it.
 	Everywhere bool `json:",omitempty"`

@@ -28,7 +28,7 @@ const propertyLength = 8
 // NewPlan returns the plan of a seed for the property. It has no temporary faults, and no losses beyond what was
 // promised, because their outcome depends on chance.
 func (p Property) NewPlan(seed uint64) Plan {
-	s, rng := NewPlan(seed).Setup, rand.New(rand.NewPCG(seed, 4))
+	s, rng := newSetup(seed), rand.New(rand.NewPCG(seed, 4))
 	s.Property, s.Length, s.Disks, s.FetchRate = p, propertyLength, 0, 0
 	s.Features = append(slices.DeleteFunc(s.Features, func(f Feature) bool { return f == faults || f == disasters || f == forms }), forms)
 	if s.Peers = oneOf(rng, 3, 3, 4); s.has(losses) || s.has(moves) {

@@ -30,7 +30,7 @@ func lossKinds() []kind {
 			possible: func(r *run, s Step) bool { return bearable(r, s) && len(r.live) > minPeers }},
 		{name: "destroy zone", feature: losses, weight: 3, draw: clusterWide, perform: (*run).destroyZone,
 			possible: func(r *run, s Step) bool {
-				return r.Zones > 2 && len(r.zone(s.Peer)) > 0 && len(r.live)-len(r.zone(s.Peer)) >= minPeers
+				return r.Zones > 0 && len(r.zone(s.Peer)) > 0 && len(r.live)-len(r.zone(s.Peer)) >= minPeers
 			}},
 		{name: "lose disk", feature: losses, weight: 2, draw: draw, perform: (*run).loseDisk,
 			possible: func(r *run, s Step) bool { return bearable(r, s) && r.lostDisks[s.Peer] < r.Disks-1 }},
@@ -49,11 +49,6 @@ func (r *run) holders(item string) []Peer {
 	defer cancel()
 	pin, _ := r.admin(api.AllNamespaces).Allocation(ctx, r.pool[item].cid())
 	return slices.DeleteFunc(slices.Clone(r.live), func(p Peer) bool { return !slices.Contains(pin.Allocations, p.ID) })
-}
-
-// zone returns the live peers in the zone of a peer.
-func (r *run) zone(number int) []Peer {
-	return slices.DeleteFunc(slices.Clone(r.live), func(p Peer) bool { return r.Zone(p.Number) != r.Zone(number) })
 }
 
 // promotionTime is how long the leader may take to give a vote to a peer that has joined or returned.
@@ -87,8 +82,8 @@ func (r *run) keepsQuorum(victims []Peer) bool {
 	return left > voters/2
 }
 
-// destroy takes peers for good, unless that would cost the quorum.
-func (r *run) destroy(victims []Peer, zone bool) {
+// destroyMinority takes peers for good, unless that would cost the quorum.
+func (r *run) destroyMinority(victims []Peer) {
 	// Roles change by themselves while peers are down, join or leave.
 	if r.shaken || len(r.dead) > 0 {
 		r.awaitLeader()
@@ -96,9 +91,13 @@ func (r *run) destroy(victims []Peer, zone bool) {
 	if len(victims) > 1 && r.hasLearner(victims) { // if it got a vote just now, two of four voters could be lost
 		time.Sleep(promotionTime)
 	}
-	if !r.keepsQuorum(victims) {
-		return
+	if r.keepsQuorum(victims) {
+		r.destroy(victims, false)
 	}
+}
+
+// destroy takes peers for good. With zone, they are all the peers of one.
+func (r *run) destroy(victims []Peer, zone bool) {
 	isVictim := func(p Peer) bool { return slices.Contains(victims, p) }
 	if slices.ContainsFunc(r.draining, isVictim) {
 		r.draining = nil
@@ -117,20 +116,34 @@ func (r *run) destroy(victims []Peer, zone bool) {
 
 func (r *run) destroyPeer(s Step) {
 	p, _ := r.peer(s.Peer)
-	r.destroy([]Peer{p}, false)
+	r.destroyMinority([]Peer{p})
 }
 
+// destroyZone takes a zone if health calls it expendable, or the model knows that the content survives. The quorum
+// is no reason to spare one of three zones.
 func (r *run) destroyZone(s Step) {
 	r.settle()
-	if victims := r.zone(s.Peer); len(r.live)-len(victims) >= minPeers && r.survives(len(victims), !r.warnsOfZones()) {
+	victims := r.zone(s.Peer)
+	if len(victims) == 0 || len(r.live)-len(victims) < minPeers {
+		return
+	}
+	survives := r.survives(len(victims), !r.warnsOfZones())
+	time.Sleep(promotionTime) // a vote that moved just after the answer could cost the quorum for good
+	said := r.awaitBestLayout()[r.Zone(s.Peer)]
+	if said.Expendable {
+		r.update(isStored, func(c *claim) { c.zoned = true })
+	}
+	if said.Expendable || said.WritesContinue && survives {
 		r.destroy(victims, true)
+		r.checkWithoutZone(said, r.live)
+		r.removeCanaries()
 	}
 }
 
 // destroyHolders takes all the peers to which an item is allocated.
 func (r *run) destroyHolders(s Step) {
 	if victims := r.holders(s.Item); len(victims) > 0 && len(r.live)-len(victims) >= minPeers {
-		r.destroy(victims, false)
+		r.destroyMinority(victims)
 	}
 }
 
@@ -166,7 +179,7 @@ func (r *run) replacePeer(s Step) {
 	r.heal()
 	lost := len(r.dead)
 	r.dead = slices.DeleteFunc(r.dead, func(p Peer) bool { return r.remove(p, false) || r.remove(p, true) })
-	for range min(lost, maxPeers-len(r.live)) {
+	for range min(lost, max(maxPeers, r.Peers)-len(r.live)) {
 		r.join(s)
 	}
 }

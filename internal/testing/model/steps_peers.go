@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A run keeps between minPeers and maxPeers running.
+// A run keeps between minPeers and maxPeers running, or as many as it began with.
 const minPeers, maxPeers = 3, 7
 
 // Grace is the repair.below_max_grace that a driver must set.

@@ -31,6 +31,7 @@ func optionsFor(s model.Setup) Options {
 	some := func(low int) int { return low * rng.IntN(2) }
 	o := Options{Peers: s.Peers, Seed: s.Seed, Embedded: true, HTTP: true, Disks: s.Disks, Limits: Limits{LargeBlockBytes: s.ChunkBytes / 4,
 		PackBytes: int64(some(3 * s.ChunkBytes)), GCBatch: some(2), ChangeFeed: some(8), LostBlocks: some(3)}}
+	o.ZoneLink = ZoneLink{Delay: s.Delay, Rate: s.Rate}
 	snapshots := rng.IntN(3) == 0
 	o.Limits.GCMarks = some(4)
 	o.TuneConsensus = func(c *consensus.Config) {
@@ -105,6 +106,12 @@ func (d *modelDriver) Inject(name string, seed uint64) {
 func (d *modelDriver) Stop(p model.Peer) { d.peer(p).Stop() }
 
 func (d *modelDriver) Isolate(p model.Peer) { d.cluster.Isolate(d.peer(p), true) }
+
+func (d *modelDriver) IsolateZone(p model.Peer) { d.cluster.CutZone(d.peer(p).Zone(), true) }
+
+func (d *modelDriver) FreezeDisks(p model.Peer) { d.peer(p).FreezeDisks() }
+
+func (d *modelDriver) LosePackets(p model.Peer) { d.cluster.LosePackets(d.peer(p), model.PacketLoss) }
 
 func (d *modelDriver) Heal() {
 	d.nemesis.undoAll()

@@ -117,7 +117,8 @@ func (s *seeds) missing() []string {
 	return s.reached.Missing((&modelDriver{}).Faults())
 }
 
-// TestCombined runs the combined test on SIM_RUNS seeds; see seeds.run.
+// TestCombined runs the combined test on SIM_RUNS seeds; see seeds.run. Its oracle includes INV-SPREAD, INV-ZONE
+// and INV-SICK.
 func TestCombined(t *testing.T) {
 	runs := uint64(2)
 	if slow.Enabled() && !raced {

@@ -21,9 +21,15 @@ type fault struct {
 var faults = []fault{
 	{"isolate a peer", func(n *nemesis) func() { return n.isolate(n.randomPeer()) }},
 	{"isolate the leader", func(n *nemesis) func() { return n.isolate(n.leaderOrAny()) }},
+	{"isolate a zone", isolateZone},
 	{"split", split},
 	{"one way", oneWay},
 	{"lossy links", func(n *nemesis) func() { return n.degradeLinks(0.05+0.25*n.rng.Float64(), 0) }},
+	{"lossy peer", func(n *nemesis) func() {
+		p := n.randomPeer()
+		n.world.LosePackets(p, 0.05+0.25*n.rng.Float64())
+		return func() { n.world.LosePackets(p, 0) }
+	}},
 	{"slow links", func(n *nemesis) func() {
 		return n.degradeLinks(0, time.Duration(10+n.rng.IntN(300))*time.Millisecond)
 	}},
@@ -102,6 +108,8 @@ var faults = []fault{
 		p.slow.Store(int64(time.Duration(20+n.rng.IntN(1000)) * time.Millisecond))
 		return func() { p.slow.Store(0) }
 	}},
+	{"frozen disk", func(n *nemesis) func() { return freezeDisks(n.randomPeer()) }},
+	{"frozen disk of the leader", func(n *nemesis) func() { return freezeDisks(n.leaderOrAny()) }},
 	{"wrong clock", func(n *nemesis) func() {
 		p := n.randomPeer()
 		p.skew.Store(int64(time.Duration(n.rng.IntN(96)-48) * time.Hour))
@@ -226,6 +234,21 @@ func (n *nemesis) leaderOrAny() *Peer {
 func (n *nemesis) isolate(p *Peer) func() {
 	n.world.Isolate(p, true)
 	return func() { n.world.Isolate(p, false) }
+}
+
+// isolateZone cuts off a zone, or one peer if it has none.
+func isolateZone(n *nemesis) func() {
+	p := n.randomPeer()
+	if p.Zone() == "" {
+		return n.isolate(p)
+	}
+	n.world.CutZone(p.Zone(), true)
+	return func() { n.world.CutZone(p.Zone(), false) }
+}
+
+func freezeDisks(p *Peer) func() {
+	p.FreezeDisks()
+	return p.ThawDisks
 }
 
 // split partitions the cluster in two.

@@ -167,6 +167,7 @@ func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 		CommandVersion: p.commandVersion,
 		Listen:         proc.listenFunc(),
 		Probe:          p.world.probe(),
+		Loss:           p.measureLoss,
 		Raft: func(allowed func(peer.ID) bool) (daemon.RaftBackend, error) {
 			proc.raft.allowed.Store(&allowed)
 			stable, err := consensus.NewStable(fs, fs.PathJoin(dir, "raft", "vote.json"))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -137,6 +138,23 @@ func (w *world) LinkZones(between ZoneLink) {
 // LosePackets drops a fraction of the packets to and from a peer, until it is set to 0 or Heal is called.
 func (w *world) LosePackets(p *Peer, fraction float64) {
 	w.net.withWAN(func(n *wan) { n.packetLoss[p.ID] = fraction })
+}
+
+// measureLoss returns the true loss on the links to the running peers, or nil if there is none. A real peer
+// needs some seconds to estimate it.
+func (p *Peer) measureLoss() (links []api.LinkLoss) {
+	n := p.world.net
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, other := range p.world.Peers() {
+		if l := (link{p.ID, other.ID}); other != p && n.running[other.ID] != nil && !n.blocked[l] {
+			links = append(links, api.LinkLoss{Peer: other.ID, Percent: int(100 * n.wan.loss(l))})
+		}
+	}
+	if !slices.ContainsFunc(links, func(l api.LinkLoss) bool { return l.Percent > 0 }) {
+		return nil
+	}
+	return links
 }
 
 // Zone returns the peer's tag "zone".
