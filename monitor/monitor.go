@@ -91,6 +91,8 @@ type Monitor struct {
 	polled        time.Time
 	pendingEvents []transition
 	emitting      bool
+
+	upReports int // see recovering; not guarded by mu
 }
 
 type transition struct {

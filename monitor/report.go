@@ -71,7 +71,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		case <-leaderChanged:
 		case err := <-result:
 			busy, failing = false, m.logResult(ctx, err, failing, last)
-			if err != nil && time.Until(due) > retryInterval {
+			if (err != nil || m.recovering()) && time.Until(due) > retryInterval {
 				due = time.Now().Add(retryInterval)
 			}
 		case <-ctx.Done():
