@@ -62,6 +62,8 @@ type PeerOverview struct {
 	Tags     map[string]string `json:"tags,omitempty"`     // the peer's tags, such as zone
 	Capacity *Capacity         `json:"capacity,omitempty"` // absent without a current report of a working node
 	Replicas ReplicaCounts     `json:"replicas"`           // the peer's replicas
+	// Sick says why the peer is avoided although it is running; absent unless it is sick.
+	Sick *Sickness `json:"sick,omitempty"`
 	// DrainPinsLeft is the number of pins still on a draining peer; absent if the peer is not draining.
 	DrainPinsLeft *uint64 `json:"drain_pins_left,omitempty"`
 	// MaintenanceUntil is when the maintenance of the peer or the cluster ends; absent if there is none.

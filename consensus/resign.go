@@ -77,13 +77,22 @@ func (d *raftHandle) resigned() <-chan struct{} { return d.resignation.of(d.raft
 // heartbeats from goroutines that never wait for the disk.
 func (l *Log) maySend(term uint64) bool {
 	r := &l.handle.resignation
-	if l.health.Resign.Load() && l.handle.leads(term) {
+	if l.mustResign() && l.handle.leads(term) {
 		if _, at := r.last(); (time.Since(at) >= resignInterval || l.health.Stalled()) && r.record(term) {
 			l.leaderSignal.broadcast()
 			l.logger.Error("giving up the leadership, because this peer is sick", "term", term)
 		}
 	}
 	return !r.covers(term)
+}
+
+func (l *Log) mustResign() bool {
+	select {
+	case <-l.stopping: // the monitor has stopped, and the transfer at shutdown needs the disk
+		return l.health.Stalled()
+	default:
+		return l.health.Resign.Load()
+	}
 }
 
 // abstains reports whether this peer must not stand for election now.

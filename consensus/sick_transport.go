@@ -105,27 +105,30 @@ func (t *sickTransport) run(quit <-chan struct{}) {
 	}
 }
 
+
 // forward passes a message on. It returns false if Raft does not take it because of the disk.
 func (t *sickTransport) forward(rpc raft.RPC, quit <-chan struct{}) bool {
 	for {
+		blocked := t.log.health.Blocked()
+		if request, ok := rpc.Command.(*raft.AppendEntriesRequest); !blocked {
+			t.hear(nil)
+		} else if ok && request.Term > 0 {
+			t.hear(&knownLeader{id: raft.ServerID(request.ID), term: request.Term})
+		}
 		select {
 		case t.rpcs <- rpc:
-			t.hear(nil)
 			return true
 		case <-quit:
 			return true
 		case <-time.After(stalledWait):
-		}
-		if t.log.health.Stalled() {
-			if request, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && request.Term > 0 {
-				t.hear(&knownLeader{id: raft.ServerID(request.ID), term: request.Term})
+			if blocked {
+				return false
 			}
-			return false
 		}
 	}
 }
 
-// hear records a leader whose messages Raft cannot take, or with nil that it takes them again.
+// hear records a leader whose messages Raft may take late or never, or with nil that the disk works again.
 func (t *sickTransport) hear(leader *knownLeader) {
 	heard := &t.log.handle.heard
 	if last := heard.Load(); last != leader && (last == nil || leader == nil || leader.term > last.term) {

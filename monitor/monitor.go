@@ -110,6 +110,7 @@ type peerStatus struct {
 	nodeErrorSince time.Time // since when it has reported a node error; zero if the last report had none
 	goodReports    int       // consecutive reports with a working node
 	progressed     time.Time // time of the last report in which it was current or had applied more
+	busy           time.Time // see sickness.Evidence
 	confirmed      time.Time // see sickness.Verdict
 	duplicates     duplicateDetector
 	settings       receivedSettings

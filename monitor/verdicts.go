@@ -22,12 +22,16 @@ func (s *peerStatus) silence(now time.Time) time.Duration {
 	return now.Sub(s.lastReport)
 }
 
-// trackProgress notes whether a peer keeps up with the log, before its new report is stored. The caller holds m.mu.
+// trackProgress notes whether a peer keeps up with the log and stores much, before its new report is stored.
+// The caller holds m.mu.
 func (m *Monitor) trackProgress(s *peerStatus, report *api.PeerReport, now time.Time) {
 	last, own := &s.view.Report, m.peers[m.cfg.Self]
 	behind := own != nil && report.Applied < own.view.Report.Applied && (report.Replica == nil || !report.Replica.Resyncing)
 	if !behind || s.unreported || s.view.State != api.PeerUp || report.Applied != last.Applied || report.Process != last.Process {
 		s.progressed = now
+	}
+	if !s.unreported && distance(report.RepoBytes, last.RepoBytes) >= sickness.BusyBytes {
+		s.busy = now
 	}
 }
 
@@ -54,7 +58,7 @@ func (m *Monitor) judge(now time.Time) {
 func (m *Monitor) evidence(s *peerStatus, now time.Time) sickness.Evidence {
 	id := s.view.Report.Peer
 	e := sickness.Evidence{Peer: id, Leads: id == m.cfg.Self, Last: sickness.Verdict{Sick: s.view.Sick, Confirmed: s.confirmed},
-		Stale: s.unreported || now.Sub(s.lastReport) >= m.cfg.SuspectAfter}
+		Busy: s.busy, Stale: s.unreported || now.Sub(s.lastReport) >= m.cfg.SuspectAfter}
 	switch {
 	case e.Leads:
 		e.Vitals = m.deps.Health.Vitals()

@@ -15,6 +15,11 @@ const (
 	diskLimit     = 6 * time.Second
 	hungDisk      = 30 * time.Second
 	outlierFactor = 5
+	// slowLimit replaces diskLimit for a long series of writes.
+	slowLimit = 1500 * time.Millisecond
+	// Work on the repository excuses a waiting write for busyWait afterwards, and slow writes for busySlow.
+	busyWait = 5 * time.Second
+	busySlow = 30 * time.Second
 	// lagLimit is how long a follower that is behind may apply nothing. Raft's longest backoff is a third of it.
 	lagLimit = 30 * time.Second
 	// A peer's median link may lose lossLimit percent of its packets, plus lossFactor times as many as the median
@@ -26,6 +31,9 @@ const (
 	recoveryTime = 15 * time.Second
 )
 
+// BusyBytes is the change in the size of a repository that shows that its disk is working under load.
+const BusyBytes = 16 << 20
+
 // Evidence is what the leader knows about a peer that is not down.
 type Evidence struct {
 	Peer   peer.ID
@@ -33,6 +41,7 @@ type Evidence struct {
 	Leads  bool
 	Stale  bool          // its reports are overdue, so it cannot recover
 	Stuck  time.Duration // how long it has been behind the leader without applying an entry
+	Busy   time.Time     // when its repository last changed by BusyBytes between two reports
 	Last   Verdict
 }
 
@@ -49,7 +58,7 @@ func Judge(peers []Evidence, now time.Time) []Verdict {
 	for i := range peers {
 		p := &peers[i]
 		last := p.Last.Sick
-		switch cause, detail := diagnose(p, peers, links); {
+		switch cause, detail := diagnose(p, peers, links, now); {
 		case cause == "" && last == nil:
 		case last == nil:
 			out[i] = Verdict{&api.Sickness{Cause: cause, Detail: detail, Since: now}, now}
@@ -65,16 +74,13 @@ func Judge(peers []Evidence, now time.Time) []Verdict {
 }
 
 // diagnose returns what is wrong with p now, or "".
-func diagnose(p *Evidence, peers []Evidence, links map[link]int) (cause api.AlertCause, detail string) {
+func diagnose(p *Evidence, peers []Evidence, links map[link]int, now time.Time) (cause api.AlertCause, detail string) {
 	weight := 1
 	if p.Last.Sick != nil {
 		weight = 2
 	}
-	disk := func(other *Evidence) (time.Duration, bool) {
-		return max(other.Vitals.DiskWait, other.Vitals.DiskSlowest), true
-	}
-	if wait := p.Vitals.DiskWait * time.Duration(weight); wait >= hungDisk || wait >= diskLimit && wait >= outlierFactor*usual(p, peers, disk) {
-		return api.CauseSickDisk, "writes to the disk of " + p.Vitals.DiskPath + " do not finish"
+	if cause, detail = diagnoseDisk(p, peers, weight, now); cause != "" {
+		return cause, detail
 	}
 	if percent := excessLoss(p.Peer, links, weight); percent > 0 {
 		return api.CauseSickLinks, fmt.Sprintf("its connections to other peers lose packets (%d%% when this began)", percent)
@@ -82,6 +88,28 @@ func diagnose(p *Evidence, peers []Evidence, links map[link]int) (cause api.Aler
 	lag := func(other *Evidence) (time.Duration, bool) { return other.Stuck, !other.Leads }
 	if stuck := p.Stuck * time.Duration(weight); stuck >= lagLimit && stuck >= outlierFactor*usual(p, peers, lag) {
 		return api.CauseSickLag, "it is behind the leader and does not apply the Raft log"
+	}
+	return "", ""
+}
+
+func diagnoseDisk(p *Evidence, peers []Evidence, weight int, now time.Time) (cause api.AlertCause, detail string) {
+	v, idle := &p.Vitals, now.Sub(p.Busy)
+	wait, slow := v.DiskWait*time.Duration(weight), v.SlowWrite*time.Duration(weight)
+	if wait < diskLimit && slow == 0 {
+		return "", ""
+	}
+	if !OfDisk(p.Last.Sick) { // half of the limit would make a slow disk a frozen one
+		wait = v.DiskWait
+	}
+	limit := outlierFactor * usual(p, peers, func(other *Evidence) (time.Duration, bool) {
+		return max(other.Vitals.DiskWait, other.Vitals.DiskSlowest), true
+	})
+	if wait >= hungDisk || wait >= max(diskLimit, limit) && idle >= busyWait {
+		return api.CauseSickDisk, "writes to the disk of " + v.DiskPath + " do not finish"
+	}
+	hasBetter := slices.ContainsFunc(peers, func(other Evidence) bool { return other.Peer != p.Peer && other.Last.Sick == nil })
+	if slow >= max(slowLimit, limit) && idle >= busySlow && hasBetter {
+		return api.CauseSickSlowDisk, "every write to the disk of " + v.SlowPath + " takes more than a second"
 	}
 	return "", ""
 }
@@ -141,7 +169,7 @@ func excessLoss(id peer.ID, links map[link]int, weight int) int {
 	return median
 }
 
-// OfDisk reports whether a peer is sick because of its disk, so that any call to it may block.
+// OfDisk reports whether a peer is sick because its disk is frozen, so that any call to it may block.
 func OfDisk(sick *api.Sickness) bool { return sick != nil && sick.Cause == api.CauseSickDisk }
 
 // Stalled reports whether a peer has a write that has waited for long enough to make it sick.

@@ -10,6 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
+var someTime = time.Unix(1e9, 0)
+
 func name(i int) peer.ID { return peer.ID([]byte{'a' + byte(i)}) }
 
 // peersWith returns peers named a, b and so on, of which the first leads.
@@ -24,6 +26,17 @@ func peersWith(n int, set func(i int, e *Evidence)) []Evidence {
 
 func waiting(seconds ...time.Duration) []Evidence {
 	return peersWith(len(seconds), func(i int, e *Evidence) { e.Vitals.DiskWait = seconds[i] * time.Second })
+}
+
+func slow(seconds ...time.Duration) []Evidence {
+	return peersWith(len(seconds), func(i int, e *Evidence) {
+		e.Vitals = api.Vitals{SlowWrite: seconds[i] * time.Second, DiskSlowest: seconds[i] * time.Second}
+	})
+}
+
+func busy(peers []Evidence) []Evidence {
+	peers[0].Busy = someTime.Add(-2 * time.Second)
+	return peers
 }
 
 func stuck(seconds ...time.Duration) []Evidence {
@@ -44,7 +57,7 @@ func losing(n int, loses func(from, to int) bool) []Evidence {
 }
 
 func sickOf(peers []Evidence) (text string) {
-	for i, v := range Judge(peers, time.Time{}) {
+	for i, v := range Judge(peers, someTime) {
 		if v.Sick != nil {
 			text += string(peers[i].Peer) + ":" + string(v.Sick.Cause) + " "
 		}
@@ -59,22 +72,27 @@ func TestJudge(t *testing.T) {
 		peers []Evidence
 		want  string
 	}{
-		"a short stall":          {waiting(5, 0, 0), ""},
-		"a frozen disk":          {waiting(0, 6, 0), "b:disk "},
-		"a lone peer":            {waiting(6), "a:disk "},
-		"two of five disks":      {waiting(7, 7, 0, 0, 0), "a:disk b:disk "},
-		"all disks stall":        {waiting(9, 5, 7), ""},
-		"all disks hang":         {waiting(30, 31), "a:disk b:disk "},
-		"slow disks":             {spinning, ""},
-		"a stuck follower":       {stuck(0, 30, 2), "b:lag "},
-		"all followers lag":      {stuck(0, 40, 20), ""},
-		"outgoing loss":          {losing(3, func(from, _ int) bool { return from == 1 }), "b:links "},
-		"incoming loss":          {losing(9, func(_, to int) bool { return to == 1 }), "b:links "},
-		"two lossy peers":        {losing(5, func(from, _ int) bool { return from < 2 }), "a:links b:links "},
-		"one lossy link":         {losing(3, func(from, to int) bool { return from+to == 1 }), ""},
-		"loss everywhere":        {losing(5, func(int, int) bool { return true }), ""},
-		"loss between all zones": {losing(9, func(from, to int) bool { return from/3 != to/3 }), ""},
-		"loss at one zone":       {losing(9, func(from, to int) bool { return from < 3 != (to < 3) }), ""},
+		"a short stall":             {waiting(5, 0, 0), ""},
+		"a frozen disk":             {waiting(0, 6, 0), "b:disk "},
+		"a lone peer":               {waiting(6), "a:disk "},
+		"two of five disks":         {waiting(7, 7, 0, 0, 0), "a:disk b:disk "},
+		"all disks stall":           {waiting(9, 5, 7), ""},
+		"all disks hang":            {waiting(30, 31), "a:disk b:disk "},
+		"slow disks":                {spinning, ""},
+		"one slow disk":             {slow(2, 0, 0), "a:slow_disk "},
+		"the slowest of slow disks": {slow(4, 1, 0), ""},
+		"a lone slow disk":          {slow(3), ""},
+		"slow under load":           {busy(slow(3, 0, 0)), ""},
+		"a long wait under load":    {busy(waiting(9, 0, 0)), ""},
+		"a stuck follower":          {stuck(0, 30, 2), "b:lag "},
+		"all followers lag":         {stuck(0, 40, 20), ""},
+		"outgoing loss":             {losing(3, func(from, _ int) bool { return from == 1 }), "b:links "},
+		"incoming loss":             {losing(9, func(_, to int) bool { return to == 1 }), "b:links "},
+		"two lossy peers":           {losing(5, func(from, _ int) bool { return from < 2 }), "a:links b:links "},
+		"one lossy link":            {losing(3, func(from, to int) bool { return from+to == 1 }), ""},
+		"loss everywhere":           {losing(5, func(int, int) bool { return true }), ""},
+		"loss between all zones":    {losing(9, func(from, to int) bool { return from/3 != to/3 }), ""},
+		"loss at one zone":          {losing(9, func(from, to int) bool { return from < 3 != (to < 3) }), ""},
 	} {
 		if got := sickOf(c.peers); got != c.want {
 			t.Errorf("%s: got %q, want %q", what, got, c.want)
@@ -83,7 +101,7 @@ func TestJudge(t *testing.T) {
 }
 
 func TestRecovery(t *testing.T) {
-	var now time.Time
+	now := someTime
 	var last Verdict
 	for i, step := range []struct {
 		after, wait time.Duration // in seconds

@@ -15,6 +15,9 @@ const (
 	// slowMemory is how long a slow write is reported. It is shorter than recoveryTime, so that a disk that
 	// has recovered does not excuse the next one.
 	slowMemory = 10 * time.Second
+	// A series of slow writes in one directory is reported once it has both this many writes and this length.
+	seriesWrites = 4
+	seriesLength = 10 * time.Second
 	// maxStep limits how much a write ages between two readings. Reports are less far apart, unless the
 	// process was suspended.
 	maxStep = 3 * time.Second
@@ -39,10 +42,28 @@ type Local struct {
 	writes    []*write // unfinished, oldest first
 	slowest   time.Duration
 	slowestAt time.Time
+	slow      map[string]series // by directory
 }
 
 // NewLocal returns the Local of a healthy peer.
-func NewLocal() *Local { return &Local{Peers: new(Table)} }
+func NewLocal() *Local { return &Local{Peers: new(Table), slow: map[string]series{}} }
+
+// series is a run of slow writes with no fast one in between.
+type series struct {
+	writes       int
+	fastest      time.Duration // of the recent ones
+	began, ended time.Time
+}
+
+func (s series) with(took time.Duration, now time.Time) series {
+	switch began := now.Add(-took); {
+	case took < slowWrite:
+		return series{}
+	case began.Sub(s.ended) >= slowMemory:
+		return series{1, took, began, now}
+	}
+	return series{s.writes + 1, min(s.fastest+s.fastest/8, took), s.began, now}
+}
 
 type write struct {
 	dir    string
@@ -66,7 +87,9 @@ func (l *Local) TimeWrite(dir string) (done func()) {
 		defer l.mu.Unlock()
 		l.writes = slices.DeleteFunc(l.writes, func(other *write) bool { return other == w })
 		now := time.Now()
-		if took := w.age(now); took >= slowWrite && (took >= l.slowest || now.Sub(l.slowestAt) >= slowMemory/2) {
+		took := w.age(now)
+		l.slow[dir] = l.slow[dir].with(took, now)
+		if took >= slowWrite && (took >= l.slowest || now.Sub(l.slowestAt) >= slowMemory/2) {
 			l.slowest, l.slowestAt = took, now
 		}
 	}
@@ -82,6 +105,11 @@ func (l *Local) Disks() (v api.Vitals) {
 			v.DiskWait, v.DiskPath = age, w.dir
 		}
 	}
+	for dir, s := range l.slow {
+		if s.writes >= seriesWrites && s.ended.Sub(s.began) >= seriesLength && now.Sub(s.ended) < slowMemory && s.fastest > v.SlowWrite {
+			v.SlowWrite, v.SlowPath = s.fastest, dir
+		}
+	}
 	if now.Sub(l.slowestAt) < slowMemory {
 		v.DiskSlowest = l.slowest
 	}
@@ -90,6 +118,12 @@ func (l *Local) Disks() (v api.Vitals) {
 
 // Stalled reports whether a write has waited for long enough to make this peer sick.
 func (l *Local) Stalled() bool { return Stalled(l.Disks()) }
+
+// Blocked reports whether a disk is stalled, or so slow that this peer is sick.
+func (l *Local) Blocked() bool {
+	v := l.Disks()
+	return Stalled(v) || v.SlowWrite > 0 && l.Sick.Load()
+}
 
 // Vitals returns all current measurements.
 func (l *Local) Vitals() api.Vitals {

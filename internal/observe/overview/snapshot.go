@@ -85,7 +85,7 @@ func (s *snapshot) addPeer(member api.Member, role string, own, everywhere uint6
 	view := s.views[member.ID]
 	report := view.Report
 	out := api.PeerOverview{ID: member.ID, Name: cmp.Or(report.Name, member.Name), State: cmp.Or(view.State, api.PeerUnknown),
-		Since: view.Since.UTC(), Role: role, Version: report.Version, Tags: report.Tags,
+		Since: view.Since.UTC(), Sick: view.Sick, Role: role, Version: report.Version, Tags: report.Tags,
 		Replicas:         api.ReplicaCounts{Allocated: own + everywhere, Unavailable: own + everywhere},
 		MaintenanceUntil: latestEnd(s.Time, s.maintenance, member.Maintenance)}
 	if member.Draining {

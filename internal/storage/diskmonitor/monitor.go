@@ -54,7 +54,7 @@ type Monitor struct {
 	space      func(path string) (free, total uint64, err error)
 	noInodes   func(path string) bool
 	write      func(dir string) error
-	probe      []func(dir string) error // the steps of a timed write
+	probe      func(dir string) error // the write that is timed
 	health     *sickness.Local
 	reserve    *reserve.Reserve // on the disk of dir; may be nil
 	alerts     atomic.Pointer[[]api.Condition]
@@ -82,7 +82,7 @@ func New(c config.Config, dir string, n Node, r *reserve.Reserve, health *sickne
 		space:      reserve.DiskSpace,
 		noInodes:   reserve.OutOfInodes,
 		write:      func(dir string) error { return reserve.RetryIfFull(r.Release, func() error { return tryWrite(dir) }) },
-		probe:      []func(string) error{touch, syncDir},
+		probe:      touch,
 		health:     health,
 		reserve:    r,
 	}
@@ -101,7 +101,7 @@ func New(c config.Config, dir string, n Node, r *reserve.Reserve, health *sickne
 // before Run.
 func (m *Monitor) MeasureOn(fs vfs.FS) {
 	m.noInodes, m.write = func(string) bool { return false }, func(string) error { return nil }
-	m.probe = []func(string) error{func(dir string) error { return fs.RemoveAll(fs.PathJoin(dir, testFile)) }}
+	m.probe = func(dir string) error { return fs.RemoveAll(fs.PathJoin(dir, testFile)) }
 	m.space = func(path string) (free, total uint64, err error) {
 		usage, err := fs.GetDiskUsage(path)
 		return usage.AvailBytes, usage.TotalBytes, err

@@ -168,3 +168,23 @@ func TestNobodyIsSickWhenAllDisksStall(t *testing.T) {
 		}
 	})
 }
+
+func TestSickLeaderWithASlowDiskResigns(t *testing.T) {
+	simulate(t, twoCopiesOn(3), func(c *Cluster) {
+		c.awaitVoters(3)
+		slow, via := c.Leader(), c.Follower()
+		for range 6 { // each write takes 3 s
+			slow.ThawDisks()
+			slow.FreezeDisks()
+			for range 3 {
+				next := time.After(time.Second)
+				_ = c.tryBarrier(via, time.Second)
+				<-next
+			}
+		}
+		if got := sickAlerts(via); len(got) != 1 || got[0].Cause != api.CauseSickSlowDisk || c.tryBarrier(via, 100*time.Millisecond) != nil {
+			t.Errorf("want fast writes and an alert about the slow disk; got %+v", got)
+		}
+		c.thawAndAwaitReady(slow)
+	})
+}
