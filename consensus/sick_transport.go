@@ -105,7 +105,6 @@ func (t *sickTransport) run(quit <-chan struct{}) {
 	}
 }
 
-
 // forward passes a message on. It returns false if Raft does not take it because of the disk.
 func (t *sickTransport) forward(rpc raft.RPC, quit <-chan struct{}) bool {
 	for {
