@@ -42,6 +42,7 @@ type Local struct {
 	writes    []*write // unfinished, oldest first
 	slowest   time.Duration
 	slowestAt time.Time
+	read      uint64            // the last argument of NoteReads
 	slow      map[string]series // by directory
 }
 
@@ -93,6 +94,17 @@ func (l *Local) TimeWrite(dir string) (done func()) {
 			l.slowest, l.slowestAt = took, now
 		}
 	}
+}
+
+// NoteReads takes the total bytes that the process has read from disks, every few seconds. Writes that
+// wait behind many reads do not show that a disk is slow.
+func (l *Local) NoteReads(total uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if total-l.read >= BusyBytes {
+		clear(l.slow)
+	}
+	l.read = total
 }
 
 // Disks returns the part of the vitals that describes the disks.

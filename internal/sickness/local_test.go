@@ -47,3 +47,20 @@ func TestTable(t *testing.T) {
 		}
 	})
 }
+
+func TestHeavyReadsExcuseSlowWrites(t *testing.T) {
+	for perRound, want := range map[uint64]time.Duration{1 << 20: 2 * time.Second, BusyBytes: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			l := NewLocal()
+			for round := range uint64(8) {
+				l.NoteReads(round * perRound)
+				done := l.TimeWrite("/data")
+				time.Sleep(2 * time.Second)
+				done()
+			}
+			if got := l.Vitals().SlowWrite; got != want {
+				t.Errorf("with reads of %d bytes: %s, want %s", perRound, got, want)
+			}
+		})
+	}
+}

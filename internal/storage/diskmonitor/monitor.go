@@ -55,6 +55,7 @@ type Monitor struct {
 	noInodes   func(path string) bool
 	write      func(dir string) error
 	probe      func(dir string) error // the write that is timed
+	read       func() uint64          // see bytesRead; nil in simulation
 	health     *sickness.Local
 	reserve    *reserve.Reserve // on the disk of dir; may be nil
 	alerts     atomic.Pointer[[]api.Condition]
@@ -83,6 +84,7 @@ func New(c config.Config, dir string, n Node, r *reserve.Reserve, health *sickne
 		noInodes:   reserve.OutOfInodes,
 		write:      func(dir string) error { return reserve.RetryIfFull(r.Release, func() error { return tryWrite(dir) }) },
 		probe:      touch,
+		read:       bytesRead,
 		health:     health,
 		reserve:    r,
 	}
@@ -101,6 +103,7 @@ func New(c config.Config, dir string, n Node, r *reserve.Reserve, health *sickne
 // before Run.
 func (m *Monitor) MeasureOn(fs vfs.FS) {
 	m.noInodes, m.write = func(string) bool { return false }, func(string) error { return nil }
+	m.read = nil
 	m.probe = func(dir string) error { return fs.RemoveAll(fs.PathJoin(dir, testFile)) }
 	m.space = func(path string) (free, total uint64, err error) {
 		usage, err := fs.GetDiskUsage(path)

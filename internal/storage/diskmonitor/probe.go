@@ -21,6 +21,13 @@ func (m *Monitor) timeWrites(ctx context.Context) {
 			_ = m.probe(dir) // only its duration matters; check reports errors
 			done()
 		}
+		m.noteReads()
+	}
+}
+
+func (m *Monitor) noteReads() {
+	if m.read != nil {
+		m.health.NoteReads(m.read())
 	}
 }
 

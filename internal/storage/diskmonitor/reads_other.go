@@ -1,0 +1,5 @@
+//go:build !linux
+
+package diskmonitor
+
+func bytesRead() uint64 { return 0 }
