@@ -45,12 +45,13 @@ func startProcesses(t *testing.T, s model.Setup) *processes {
 	if s.Delay > 0 {
 		env = append(env, "CLUSTER_RAFT_HEARTBEAT_TIMEOUT=1s")
 	}
-	c.d = fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), Prepare: func(_ *fixture.Deployment, p *fixture.Peer) { c.prepare(p) },
-		Sites: []fixture.Site{c.site(0), c.site(1), c.site(2)}, Link: fixture.Link{Delay: s.Delay, Rate: float64(s.Rate)},
-		Disks: s.Enables([]string{"faults"}), Env: env})
-	for len(c.peers) < s.Peers {
-		c.Join()
+	var sites []fixture.Site
+	for number := range s.Peers {
+		sites = append(sites, c.site(number))
 	}
+	c.d = fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), Prepare: func(_ *fixture.Deployment, p *fixture.Peer) { c.prepare(p) },
+		Sites: sites, Link: fixture.Link{Delay: s.Delay, Rate: float64(s.Rate)},
+		Disks: s.Enables([]string{"faults"}), Env: env})
 	c.reader = c.d.StartKubo("reader", `{"Provide": {"Enabled": false}}`)
 	return c
 }
@@ -90,11 +91,12 @@ func (c *processes) Endpoint(p model.Peer) model.Endpoint {
 	return model.Endpoint{Transport: c.peers[p.Number].HTTP.Transport, REST: local + "9094", Proxy: local + "9095", Pinning: local + "9097", Gateway: local + "8080"}
 }
 
-// Balancer is of use while one of the first three peers is left, because nginx knows no others.
+// Balancer is of use while one of the three peers that nginx knows is left.
 func (c *processes) Balancer() (model.Endpoint, bool) {
-	u := c.d.URL
+	u, first := c.d.URL, c.d.Peers
+	known := []*fixture.Peer{first[0], first[len(first)/3], first[2*len(first)/3]}
 	return model.Endpoint{Transport: c.d.Admin.HTTP.Transport, REST: u.REST, Proxy: u.Proxy, Pinning: u.Pinning, Gateway: u.Gateway},
-		slices.Contains(c.d.Peers, c.live()[0])
+		slices.ContainsFunc(c.live(), func(p *fixture.Peer) bool { return slices.Contains(known, p) })
 }
 
 func (c *processes) Peers() (peers []model.Peer) {
