@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
@@ -33,7 +35,7 @@ func TestThreeRegions(t *testing.T) {
 	for i, z := range d.Zones {
 		awaitExpendable(t, d)
 		step("each zone is expendable")
-		d.Peers[0].Run("cluster-ctl", "ipfs", "gc") // drops the read caches, and the copies that are no longer allocated
+		dropCaches(t, d)
 		z.CutOff()
 		var killed []*fixture.Peer
 		if i == 1 { // this zone also loses power
@@ -49,13 +51,15 @@ func TestThreeRegions(t *testing.T) {
 		step("Kubo has read everything")
 		addThroughEach(t, peersExcept(d, z.Peers()...), 100*i)
 		step("the other peers accept adds")
+		pause(t.Context(), time.Duration(sized(0, 40))*time.Second) // enough for all copies and votes to move
 		d.Heal()
 		for _, p := range killed {
 			p.Start()
 		}
 		d.WaitHealthy()
-		addThroughEach(t, z.Peers(), 100*i+50)
 		step("the zone is back")
+		addThroughEach(t, z.Peers(), 100*i+50)
+		step("it accepts adds")
 	}
 	awaitExpendable(t, d)
 }
@@ -78,6 +82,21 @@ func awaitExpendable(t testing.TB, d *fixture.Deployment) {
 		}
 		return err
 	})
+}
+
+// dropCaches runs GC on all peers at once. That empties their read caches, and removes the copies that are no longer allocated.
+func dropCaches(t *testing.T, d *fixture.Deployment) {
+	t.Helper()
+	var runs errgroup.Group
+	for _, p := range d.Peers {
+		runs.Go(func() error {
+			_, err := p.Try(t.Context(), "cluster-ctl", "ipfs", "gc", "--local")
+			return err
+		})
+	}
+	if err := runs.Wait(); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func addThroughEach(t *testing.T, peers []*fixture.Peer, firstNumber int) {

@@ -110,7 +110,7 @@ func repairRate(b *testing.B, d *fixture.Deployment, size int64) float64 {
 	return float64(size) / time.Since(begun).Seconds()
 }
 
-// awaitCopies waits until n peers have pinned a root. It asks each directly, so that no link delays the answer.
+// awaitCopies waits until n peers have pinned a root.
 func awaitCopies(b *testing.B, d *fixture.Deployment, root api.Cid, n int) {
 	b.Helper()
 	eventually(b, 2*time.Minute, fmt.Sprint(n, " copies of ", root), func(ctx context.Context) error {

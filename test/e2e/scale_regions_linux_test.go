@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
@@ -22,7 +23,7 @@ func startRegions(b *testing.B) *fixture.Deployment {
 	options := threeRegions(b)
 	options.Bare, options.Disks = true, true
 	d := fixture.Start(b, options)
-	err := poll(b.Context(), time.Minute, func(ctx context.Context) error {
+	err := poll(b.Context(), 30*time.Second, func(ctx context.Context) error {
 		all := len(votingPeers(ctx, d.Peers))
 		for _, z := range d.Zones {
 			if own := len(votingPeers(ctx, z.Peers())); all != 5 || own > 2 {
@@ -130,6 +131,7 @@ func watchSick(b *testing.B, peers []*fixture.Peer, length time.Duration) map[pe
 // is unfinished when it returns. The zone is back when each of its peers is ready, and up for the leader.
 // The benchmark counts the transfers that start in the following 20 s, and the traffic between zones.
 func BenchmarkRegionsOutage(b *testing.B) {
+	const started = api.StatusPinning | api.StatusPinned
 	d := startRegions(b)
 	storeFiles(b, d, 120, 1<<20)
 	for i, z := range d.Zones {
@@ -143,19 +145,30 @@ func BenchmarkRegionsOutage(b *testing.B) {
 		b.ReportMetric(float64(transfers), "transfers-"+phase)
 		counted = total
 	}
-	newCopies(b, d.Peers, copies)
+	newCopies(b, d.Peers, started, copies)
 	z.CutOff()
 	pause(b.Context(), 15*time.Second)
 	d.Heal()
 	healed := time.Now()
 	eventually(b, 2*time.Minute, "the zone is back", func(ctx context.Context) error { return zoneIsBack(ctx, leader, z) })
 	b.ReportMetric(time.Since(healed).Seconds(), "back-s")
-	report("until-back", newCopies(b, d.Peers, copies))
-	late := 0
+	report("until-back", newCopies(b, d.Peers, started, copies))
+	late, unlinked := 0, time.Now()
 	for back := time.Now(); time.Since(back) < 20*time.Second; pause(b.Context(), 250*time.Millisecond) {
-		late += newCopies(b, d.Peers, copies)
+		late += newCopies(b, d.Peers, started, copies)
+		if !allLinked(b.Context(), d.Peers) {
+			unlinked = time.Now()
+		}
 	}
+	b.ReportMetric(unlinked.Sub(healed).Seconds(), "all-links-back-s")
 	report("afterwards", late)
+}
+
+func allLinked(ctx context.Context, peers []*fixture.Peer) bool {
+	return !slices.ContainsFunc(peers, func(p *fixture.Peer) bool {
+		id, err := p.REST.ID(ctx)
+		return err != nil || len(id.Reachable) < len(peers)-1
+	})
 }
 
 func zoneIsBack(ctx context.Context, leader *fixture.Peer, z *fixture.Zone) error {
@@ -175,16 +188,26 @@ func zoneIsBack(ctx context.Context, leader *fixture.Peer, z *fixture.Zone) erro
 	return err
 }
 
-// newCopies adds the copies that the peers have or are fetching to known, and returns how many it lacked.
-func newCopies(b *testing.B, peers []*fixture.Peer, known map[string]bool) int {
-	before := len(known)
-	for _, p := range peers {
-		for info, err := range p.REST.StatusAll(b.Context(), api.StatusQuery{Local: true, Filter: api.StatusPinning | api.StatusPinned}) {
-			if err != nil {
-				b.Fatal(err)
+// newCopies adds the peers' copies with a status to known, and returns how many it lacked.
+func newCopies(b *testing.B, peers []*fixture.Peer, status api.TrackerStatus, known map[string]bool) int {
+	before, copies := len(known), make([][]string, len(peers))
+	var lists errgroup.Group
+	for i, p := range peers {
+		lists.Go(func() error {
+			for info, err := range p.REST.StatusAll(b.Context(), api.StatusQuery{Local: true, Filter: status}) {
+				if err != nil {
+					return err
+				}
+				copies[i] = append(copies[i], p.Name+" "+info.Cid.String())
 			}
-			known[p.Name+" "+info.Cid.String()] = true
-		}
+			return nil
+		})
+	}
+	if err := lists.Wait(); err != nil {
+		b.Fatal(err)
+	}
+	for _, name := range slices.Concat(copies...) {
+		known[name] = true
 	}
 	return len(known) - before
 }

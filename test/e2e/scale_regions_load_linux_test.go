@@ -146,8 +146,11 @@ func storeFiles(b *testing.B, d *fixture.Deployment, n int, size int64) []api.Ci
 	if err := adds.Wait(); err != nil {
 		b.Fatal(err)
 	}
-	for _, root := range roots {
-		awaitCopies(b, d, root, 2)
-	}
+	eventually(b, time.Minute, "two copies of each file", func(context.Context) error {
+		if copies := newCopies(b, d.Peers, api.StatusPinned, map[string]bool{}); copies < 2*n {
+			return fmt.Errorf("%d files have %d", n, copies)
+		}
+		return nil
+	})
 	return roots
 }
