@@ -30,6 +30,7 @@ type Vitals struct {
 	SlowWrite   time.Duration `json:",omitempty" codec:",omitempty"` // the fastest of a long series of slow writes
 	SlowPath    string        `json:",omitempty" codec:",omitempty"` // the directory of that series
 	Links       []LinkLoss    `json:",omitempty" codec:",omitempty"` // ordered by peer
+	Relayed     []peer.ID     `json:",omitempty" codec:",omitempty"` // members that it reaches only through another
 }
 
 // LinkLoss is the share of the recent packets to a peer that were lost.

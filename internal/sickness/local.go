@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
@@ -30,6 +32,7 @@ type Local struct {
 	// and must be set before the monitor runs.
 	Links   func() []api.LinkLoss
 	Members func() []api.RaftMember
+	Relayed func() []peer.ID // likewise; see api.Vitals
 
 	// Sick is the last verdict on this peer. Resign means that it also leads, and that healthy voters can elect
 	// another leader. The monitor sets both.
@@ -142,6 +145,9 @@ func (l *Local) Vitals() api.Vitals {
 	v := l.Disks()
 	if l.Links != nil {
 		v.Links = l.Links()
+	}
+	if l.Relayed != nil {
+		v.Relayed = l.Relayed()
 	}
 	return v
 }

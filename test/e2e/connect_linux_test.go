@@ -82,7 +82,7 @@ func TestManyMembersShareAnAddress(t *testing.T) {
 // Only the first peer can be dialed, at the address that it announces for the cluster swarm.
 func TestMembersBehindDifferentNATs(t *testing.T) {
 	t.Parallel()
-	d := startSites(t, fixture.Options{Sites: []fixture.Site{{OneToOneNAT: true}, {NAT: "home"}, {NAT: "office"}},
+	d := startSites(t, fixture.Options{Sites: []fixture.Site{{Zone: "cloud", OneToOneNAT: true}, {Zone: "home", NAT: "home"}, {Zone: "office", NAT: "office"}},
 		Prepare: func(d *fixture.Deployment, p *fixture.Peer) {
 			if p == d.Peers[0] {
 				p.Env = append(p.Env, "CLUSTER_CLUSTER_ANNOUNCE=/ip4/"+p.PublicIP()+"/tcp/9096")
@@ -95,6 +95,13 @@ func TestMembersBehindDifferentNATs(t *testing.T) {
 	home.Run("cluster-ctl", "peers", "transfer-leadership", home.ID.String())
 	storeAndRead(office, home)
 	storeAndRead(home, office)
+	eventually(t, 30*time.Second, "health says that writes depend on the relay", func(ctx context.Context) error {
+		verdict, err := office.REST.CheckHealth(ctx)
+		if z := verdict.Zones; len(z) != 3 || !strings.Contains(z[0].Remedy, "only through this zone") || !z[1].WritesContinue || !z[2].WritesContinue {
+			return fmt.Errorf("%+v (%v)", z, err)
+		}
+		return nil
+	})
 
 	late := d.NewPeerAt("late", fixture.Site{NAT: "shop"})
 	late.Join()

@@ -20,17 +20,19 @@ const (
 	// maxUnfinished limits the unfinished replicas of all peers that a count holds in memory, to about 100 MB.
 	maxUnfinished = 1 << 20
 	listTimeout   = 10 * time.Second
+	// pausePerListed limits the traffic that many unfinished pins cause between zones.
+	pausePerListed = 2 * time.Millisecond
 )
 
 // count is the result of one scan of the pinset.
 type count struct {
 	topology   string
-	began      time.Time // by the wall clock
-	unreadable []pinSet  // by zone
-	avoidable  pinSet    // unreadable without some zone, although a better spread exists
-	misplaced  bool      // some pin can be spread better
-	unlisted   []peer.ID // they are up, but did not list all the pins that they lack
-	took       time.Duration
+	began      time.Time     // by the wall clock
+	unreadable []pinSet      // by zone
+	avoidable  pinSet        // unreadable without some zone, although a better spread exists
+	misplaced  bool          // some pin can be spread better
+	unlisted   []peer.ID     // they are up, but did not list all the pins that they lack
+	pause      time.Duration // before the next count of the same peers
 }
 
 // pinSet counts pins, each once with all its shards.
@@ -68,7 +70,7 @@ func (s *Survey) countPins(ctx context.Context, m *members) (*count, error) {
 	}
 	lists.Wait()
 	for _, i := range m.up {
-		if c.lacks[i] == nil {
+		if c.pause += time.Duration(len(c.lacks[i])) * pausePerListed; c.lacks[i] == nil {
 			c.unlisted = append(c.unlisted, m.all[i].ID)
 		}
 	}
@@ -82,7 +84,7 @@ func (s *Survey) countPins(ctx context.Context, m *members) (*count, error) {
 			c.add(pin, consider)
 		}
 	}
-	c.took = time.Since(start)
+	c.pause = min(c.pause, idleInterval) + time.Since(start)
 	return new(c.count), ctx.Err()
 }
 

@@ -82,6 +82,15 @@ func (s *Survey) members() *members {
 // silent reports whether the tags of a member are unknown, because it has never reported.
 func (m *members) silent(i int) bool { return m.views[i].Report.Version == "" }
 
+// connectedWithout reports whether some peer outside a zone has a direct path to a quorum there, for which it can relay.
+func (m *members) connectedWithout(zone spread.Zone) bool {
+	relayed := func(a, b int) bool { return slices.Contains(m.views[a].Report.Vitals.Relayed, m.all[b].ID) }
+	return slices.ContainsFunc(m.up, func(relay int) bool {
+		direct := slices.DeleteFunc(slices.Clone(m.liveVoters), func(voter int) bool { return relayed(relay, voter) || relayed(voter, relay) })
+		return !zone.Has[relay] && zone.QuorumWithout(direct, len(m.voters))
+	})
+}
+
 // topology identifies the zones and the peers that are up. A count is valid only while it stays the same.
 func (m *members) topology() string { return fmt.Sprint(m.at, m.zones, m.up, m.doubtful) }
 

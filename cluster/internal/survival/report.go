@@ -28,6 +28,8 @@ func (s *Survey) Zones() (out []api.ZoneLoss) {
 		var remedies []string
 		if !zone.QuorumWithout(m.liveVoters, len(m.voters)) {
 			remedies = append(remedies, fmt.Sprintf("Only %d of %d voters would be left. %s", zone.Outside(m.liveVoters), len(m.voters), s.quorumRemedy(m)))
+		} else if !m.connectedWithout(zone) {
+			remedies = append(remedies, "The other voters reach one another only through this zone; open the ports of a peer in another, and set its cluster.announce.")
 		}
 		if left := zone.Outside(m.usable); left < max(1, minimum) {
 			remedies = append(remedies, fmt.Sprintf("New pins need %d peers with free space, and %d would be left; add peers in other zones.", max(1, minimum), left))

@@ -51,7 +51,7 @@ type Survey struct {
 }
 
 // Run counts the pins that depend on each zone, until ctx ends. After a change of the pinset or of the peers' work,
-// it first pauses for as long as the last scan took. A cluster in one failure domain is not scanned.
+// it first pauses for at least as long as the last scan took. A cluster in one failure domain is not scanned.
 func (s *Survey) Run(ctx context.Context) {
 	s.leads.Store(true)
 	defer s.leads.Store(false)
@@ -66,7 +66,7 @@ func (s *Survey) Run(ctx context.Context) {
 		}
 		inputs := fmt.Sprint(s.State.Applied(), m.activity())
 		if last, age := s.last.Load(), time.Since(ended); last != nil && last.topology == m.topology() &&
-			(age < last.took || age < idleInterval && inputs == counted && len(last.unlisted) == 0) {
+			(age < last.pause || age < idleInterval && inputs == counted && len(last.unlisted) == 0) {
 			return nil
 		}
 		found, err := s.countPins(ctx, m)
