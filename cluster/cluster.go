@@ -29,6 +29,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	replication "github.com/holdfast-ipfs/holdfast/internal/replica/factors"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/pacing"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/spread"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -319,7 +320,7 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 	c.Pins = deciding.NewPins(cfg.Self, decider, deps.Remote, c.Pinset)
 
 	seats := membership.NewSeats(
-		membership.Config{Self: cfg.Self, Name: cfg.Name, ClusterID: cfg.ClusterID, Version: cfg.Version.Version, SpreadBy: cfg.SpreadBy,
+		membership.Config{Self: cfg.Self, Name: cfg.Name, ClusterID: cfg.ClusterID, Version: cfg.Version.Version, SpreadBy: new(spread.Tags(cfg.SpreadBy)),
 			Recovered: cfg.Recovered, Voters: cfg.Voters, SettleTime: cfg.SettleTime, LostTime: cfg.LostTime, PeerTimeout: cfg.PeerTimeout},
 		membership.Deps{State: deps.State, Log: deps.Log, Raft: deps.Membership, Statuses: c.Statuses, Agreement: c.agreement,
 			Peers: others, Clock: clock, Wall: deps.Wall, Logger: deps.Logger})

@@ -41,8 +41,8 @@ type Config struct {
 	Recovered time.Time
 	// Voters is the maximum number of voters.
 	Voters int
-	// SpreadBy lists the tags across which voters are spread.
-	SpreadBy spread.Tags
+	// SpreadBy lists the tags across which voters are spread. It may be nil.
+	SpreadBy *spread.Tags
 	// SettleTime is how long a learner must be up before promotion. LostTime is how long a voter must
 	// be down before it is replaced.
 	SettleTime, LostTime time.Duration

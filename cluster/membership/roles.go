@@ -22,7 +22,10 @@ func (c *Seats) Balance(ctx context.Context, led time.Time) {
 	if c.finishRemoval(ctx) {
 		return
 	}
-	policy := votePolicy{Wanted: c.cfg.Voters, SettleTime: c.cfg.SettleTime, LostTime: c.cfg.LostTime, MaxLag: maxVoterLag, SpreadBy: c.cfg.SpreadBy}
+	policy := votePolicy{Wanted: c.cfg.Voters, SettleTime: c.cfg.SettleTime, LostTime: c.cfg.LostTime, MaxLag: maxVoterLag}
+	if c.cfg.SpreadBy != nil {
+		policy.SpreadBy = *c.cfg.SpreadBy
+	}
 	change, ok := c.confirmedChange(ctx, c.memberStates(led), policy)
 	if !ok {
 		return
