@@ -12994,6 +12994,9 @@ components:
           type: string
         rpc_protocol_version:
           type: string
+        sick:
+          $ref: '#/components/schemas/Sickness'
+          description: says why the peer is avoided although it is running; absent unless it is sick
         state:
           description: 'health as seen by the leader: up, suspect, down, node_down or unknown'
           type: string
@@ -13499,6 +13502,9 @@ components:
         role:
           description: leader, voter or learner
           type: string
+        sick:
+          $ref: '#/components/schemas/Sickness'
+          description: says why the peer is avoided although it is running; absent unless it is sick
         since:
           description: when that state began; absent if unknown
           format: date-time
@@ -14260,6 +14266,11 @@ components:
           items:
             $ref: '#/components/schemas/RepairSource'
           type: array
+        zones:
+          description: as in Verdict
+          items:
+            $ref: '#/components/schemas/ZoneLoss'
+          type: array
       required:
         - leader_name
         - sources
@@ -14807,6 +14818,23 @@ components:
         - state
         - layout
         - shard_size
+      type: object
+    Sickness:
+      properties:
+        cause:
+          description: disk, slow_disk, links or lag
+          type: string
+        detail:
+          description: what was measured; for a disk, with its path
+          type: string
+        since:
+          description: when the peer was found sick, by the leader's clock
+          format: date-time
+          type: string
+      required:
+        - cause
+        - detail
+        - since
       type: object
     SizedPin:
       properties:
@@ -15384,6 +15412,11 @@ components:
           items:
             $ref: '#/components/schemas/HealthProblem'
           type: array
+        zones:
+          description: says what the loss of each zone would do. It is absent if all peers are in one zone, or if the leader has not answered. It does not affect Status; the alert spread does
+          items:
+            $ref: '#/components/schemas/ZoneLoss'
+          type: array
       required:
         - status
         - summary
@@ -15567,6 +15600,41 @@ components:
         - state
         - successes
         - failures
+      type: object
+    ZoneLoss:
+      properties:
+        counted_at:
+          description: when that count began; later writes may be missing from it
+          format: date-time
+          type: string
+        expendable:
+          description: reports that writes would continue and that every pin would stay readable
+          type: boolean
+        peers:
+          description: members in it
+          type: integer
+        remedy:
+          description: why the zone is not expendable, and what to do
+          type: string
+        unreadable_pins:
+          description: counts the pins that are readable now and would not be, including the trash and MFS roots. It is absent until the leader has counted them with the peers that are up now
+          minimum: 0
+          type: integer
+        voters:
+          description: voters among them
+          type: integer
+        writes_continue:
+          description: reports that the other zones have a quorum, and enough peers for the default minimum of replicas
+          type: boolean
+        zone:
+          description: 'the domain as TAG=VALUE, after the domains that contain it: "zone=a", or "region=eu,zone=a". The value is empty for the peers that lack the tag'
+          type: string
+      required:
+        - zone
+        - peers
+        - voters
+        - expendable
+        - writes_continue
       type: object
   securitySchemes:
     basic:
