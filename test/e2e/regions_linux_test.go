@@ -37,6 +37,7 @@ func TestThreeRegions(t *testing.T) {
 		step("each zone is expendable")
 		dropCaches(t, d)
 		z.CutOff()
+		returns := time.Now().Add(time.Duration(sized(13, 50)) * time.Second) // copies move; at full size, votes too
 		var killed []*fixture.Peer
 		if i == 1 { // this zone also loses power
 			killed = z.Peers()
@@ -51,7 +52,7 @@ func TestThreeRegions(t *testing.T) {
 		step("Kubo has read everything")
 		addThroughEach(t, peersExcept(d, z.Peers()...), 100*i)
 		step("the other peers accept adds")
-		pause(t.Context(), time.Duration(sized(0, 40))*time.Second) // enough for all copies and votes to move
+		pause(t.Context(), time.Until(returns))
 		d.Heal()
 		for _, p := range killed {
 			p.Start()

@@ -146,6 +146,7 @@ func BenchmarkRegionsOutage(b *testing.B) {
 		counted = total
 	}
 	newCopies(b, d.Peers, started, copies)
+	term := latestTerm(b, d)
 	z.CutOff()
 	pause(b.Context(), 15*time.Second)
 	d.Heal()
@@ -162,6 +163,7 @@ func BenchmarkRegionsOutage(b *testing.B) {
 	}
 	b.ReportMetric(unlinked.Sub(healed).Seconds(), "all-links-back-s")
 	report("afterwards", late)
+	b.ReportMetric(float64(latestTerm(b, d)-term), "elections")
 }
 
 func allLinked(ctx context.Context, peers []*fixture.Peer) bool {
@@ -212,7 +214,7 @@ func newCopies(b *testing.B, peers []*fixture.Peer, status api.TrackerStatus, kn
 	return len(known) - before
 }
 
-// BenchmarkRegionsSaturated fills every link with a TCP stream and every core with a busy process for $BUSY (default one
+// BenchmarkRegionsSaturated fills every link with three TCP streams and every core with a busy process for $BUSY (default one
 // minute), while the peers serve adds and reads. It counts the elections and the peers that are judged sick.
 func BenchmarkRegionsSaturated(b *testing.B) {
 	length, d := busyLength(b, time.Minute), startRegions(b)
@@ -225,13 +227,12 @@ func BenchmarkRegionsSaturated(b *testing.B) {
 		busy := d.Peers[0].Command(ctx, "bash", "-c", fmt.Sprintf("while ((SECONDS <= %.0f)); do :; done", length.Seconds()))
 		load.Go(func() { _ = busy.Run() }) // it is killed
 	}
-	capacity := 0.0
-	for _, from := range d.Zones {
+	capacity := float64(len(d.Zones)*(len(d.Zones)-1)) * regionLink.Rate * length.Seconds()
+	for _, from := range d.Peers {
 		for _, to := range d.Zones {
-			if from != to {
-				wait := startStream(b, from.Peers()[0].Machine, to.Peers()[0].Machine, length)
+			if from.Zone != to {
+				wait := startStream(b, from.Machine, to.Peers()[0].Machine, length)
 				b.Cleanup(func() { wait() })
-				capacity += regionLink.Rate * length.Seconds()
 			}
 		}
 	}
