@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/index"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
@@ -91,7 +92,7 @@ func startFetcher(t *testing.T, h *fakeHolders, count int) (Node, []peer.AddrInf
 	others := func() blocktransfer.Peers {
 		return blocktransfer.Peers{Fetch: h.ask, ByNode: func(node peer.ID) peer.ID { return node }}
 	}
-	d := &Daemon{opts: Options{Peer: datadir.Peer{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)},
+	d := &Daemon{health: sickness.NewLocal(), opts: Options{Peer: datadir.Peer{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)},
 		shardIndex: new(index.Index)}
 	n, err := d.openEmbeddedNode(others)
 	if err != nil {

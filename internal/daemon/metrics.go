@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts/catalog"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/telemetry"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -67,7 +68,7 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 		Webhooks:   new(telemetry.Webhooks(d.webhooks.Stats())),
 		ReadCache:  new(telemetry.ReadCache(d.readCache.Stats())),
 	}
-	out.Moves.Zones = d.overview.OwnZones(context.Background())
+	out.Moves.Zones, _ = d.overview.OwnZones(caller.Self(context.Background())) // it fails only without a caller
 	out.Tracker.TenantPins = d.tenantFaults.Tenants(out.Tracker.Pins)
 	for _, alert := range d.cluster.Alerts() {
 		if alert.Peer == d.ID() && alert.Tenant {
