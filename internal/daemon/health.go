@@ -12,6 +12,7 @@ func (d *Daemon) connectHealth() {
 	if d.addresses != nil {
 		d.health.Links = d.addresses.Loss
 		d.health.Peers.UsePings(d.addresses.Unresponsive)
+		d.health.Peers.UseConnections(d.addresses.ConnectedAt)
 		d.health.Relayed = d.addresses.Relayed
 	} else if d.seams.Loss != nil {
 		d.health.Links = d.seams.Loss

@@ -40,6 +40,7 @@ var ErrSlow = errors.New("the peer is sick")
 type Table struct {
 	mu           sync.Mutex
 	unresponsive func(peer.ID) bool
+	connectedAt  func(peer.ID) time.Time
 	members      map[peer.ID]peer.ID // by IPFS node
 	sick         map[peer.ID]*api.Sickness
 	failures     map[route]time.Time
@@ -56,6 +57,17 @@ func (t *Table) UsePings(unresponsive func(peer.ID) bool) {
 	defer t.mu.Unlock()
 	t.unresponsive = unresponsive
 }
+
+// UseConnections makes a new connection in the cluster swarm end a member's failures there, as after an outage.
+// connectedAt returns when the newest one was opened, and must not block.
+func (t *Table) UseConnections(connectedAt func(peer.ID) time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.connectedAt = connectedAt
+}
+
+// callTimeout is how long before its failure a call began.
+const callTimeout = 5 * time.Second
 
 // Update replaces the verdicts with those in the leader's view.
 func (t *Table) Update(views iter.Seq[*api.PeerView]) {
@@ -95,9 +107,17 @@ func (t *Table) Answered(id peer.ID, on Channel) {
 // FailedAt returns the time of a member's last failure, if that is within the channel's Cooldown.
 func (t *Table) FailedAt(id peer.ID, on Channel) (time.Time, bool) {
 	t.mu.Lock()
-	defer t.mu.Unlock()
-	at, failed := t.failures[route{t.member(id), on}]
-	return at, failed && time.Since(at) < on.Cooldown()
+	id, connectedAt := t.member(id), t.connectedAt
+	at, failed := t.failures[route{id, on}]
+	t.mu.Unlock()
+	if failed = failed && time.Since(at) < on.Cooldown(); !failed || connectedAt == nil || on == Routing {
+		return at, failed
+	}
+	began := at
+	if on == Calls {
+		began = at.Add(-callTimeout)
+	}
+	return at, !connectedAt(id).After(began)
 }
 
 // Avoids reports whether a member should be asked only if no other can answer.

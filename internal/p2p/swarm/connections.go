@@ -2,6 +2,7 @@ package swarm
 
 import (
 	"slices"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -20,4 +21,14 @@ func (b *AddressBook) Relayed() (ids []peer.ID) {
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+// ConnectedAt returns when the newest connection to a peer was opened, or zero if there is none.
+func (b *AddressBook) ConnectedAt(id peer.ID) (newest time.Time) {
+	for _, c := range b.reconnector.mesh.Host.Network().ConnsToPeer(id) {
+		if opened := c.Stat().Opened; opened.After(newest) {
+			newest = opened
+		}
+	}
+	return newest
 }
