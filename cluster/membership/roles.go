@@ -73,8 +73,8 @@ func (c *Seats) memberStates(led time.Time) []memberState {
 			s.Tags, s.Silent = view.Report.Tags, view.Report.Version == ""
 			s.For = max(0, min(now.Sub(view.Since), now.Sub(led)))
 			s.Lag = c.progress.lag(view.Report.Applied, now)
-			if view.Sick != nil && !s.Self { // its vote cannot be relied on, so it is replaced like one that is down
-				s.Up, s.Down, s.For = false, s.Role != api.RoleVoter, max(0, min(now.Sub(view.Sick.Since), now.Sub(led)))
+			if view.Sick != nil && !s.Self && s.Up {
+				s.Sick, s.For = view.Sick.Cause, max(0, min(now.Sub(view.Sick.Since), now.Sub(led)))
 			}
 		}
 		s.Up = s.Up || s.Self

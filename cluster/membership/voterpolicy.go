@@ -24,7 +24,8 @@ type memberState struct {
 	Lag   time.Duration // replication lag
 
 	Tags   map[string]string
-	Silent bool // it has not reported its tags
+	Silent bool           // it has not reported its tags
+	Sick   api.AlertCause // why it is sick although it is Up, or ""
 }
 
 // votePolicy holds the limits for voter selection.
@@ -59,6 +60,7 @@ type voteChange struct {
 // voters tolerate more failures: five with two dead tolerate none, three live ones tolerate one. A
 // healthy voter is replaced only at an operator's request, or to spread the voters better.
 func decideVote(members []memberState, policy votePolicy) (voteChange, bool) {
+	members = sickAsDown(members)
 	var voters, up int
 	for _, s := range members {
 		if s.Voter {
@@ -103,6 +105,28 @@ func decideVote(members []memberState, policy votePolicy) (voteChange, bool) {
 		return voteChange{ID: promote.ID, Voter: true, Why: whyPromoted(*promote)}, true
 	}
 	return voteChange{}, false
+}
+
+// sickAsDown returns the members with the sick ones marked as down, so that they get no vote and are replaced. A
+// voter that is only slow stays up while the quorum needs it.
+func sickAsDown(members []memberState) []memberState {
+	var voters, healthy int
+	for _, s := range members {
+		if s.Voter {
+			if voters++; s.Up && s.Sick == "" {
+				healthy++
+			}
+		}
+	}
+	members = slices.Clone(members)
+	for i := range members {
+		s := &members[i]
+		needed, slow := s.Voter && healthy < quorum(voters), s.Sick == api.CauseSickSlowDisk || s.Sick == api.CauseSickLinks
+		if s.Sick != "" && !(needed && slow) {
+			s.Up, s.Down = false, !needed && s.Role != api.RoleVoter
+		}
+	}
+	return members
 }
 
 // quorum returns the majority of n voters.

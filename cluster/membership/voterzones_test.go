@@ -46,6 +46,28 @@ func TestVotersInZones(t *testing.T) {
 	}
 }
 
+// The second member is sick.
+func TestSickVoters(t *testing.T) {
+	for _, test := range []struct {
+		cause       api.AlertCause
+		seats, want string
+	}{
+		{api.CauseSickDisk, "V V V l", "-1 +3"},
+		{api.CauseSickDisk, "V Vn V l", ""},
+		{api.CauseSickDisk, "V V+ V l", ""},
+		{api.CauseSickLinks, "V l V V l", ""},
+		{api.CauseSickDisk, "V V", ""},
+		{api.CauseSickSlowDisk, "V V", ""},
+		{api.CauseSickSlowDisk, "V V Vd l", "-2 +3"},
+	} {
+		members := parseMembers(test.seats)
+		members[1].Sick = test.cause
+		if steps, _ := settle(t, members, patient); strings.Join(steps, " ") != test.want {
+			t.Errorf("%s with the cause %s: did %q, want %q", test.seats, test.cause, steps, test.want)
+		}
+	}
+}
+
 // Any members converge without losing the quorum. Healthy ones survive every zone if any choice of voters does.
 func TestVotersInRandomZones(t *testing.T) {
 	for seed := range uint64(10_000) {
