@@ -108,19 +108,40 @@ func (c *Decider) recordFreeSpace(id api.Cid, before, now []peer.ID) {
 	c.declines.allocated(id, free, time.Now())
 }
 
+// rulesOut reports whether a peer has declined a pin, and would probably do so again.
+func (a attempt) rulesOut(candidate allocator.Candidate, req *allocator.Request) bool {
+	backoff := declineBackoff
+	if req.Bytes > 0 {
+		backoff = minDeclineBackoff
+	}
+	candidate.Garbage = 0
+	return a.declined && (time.Since(a.at) <= backoff || !candidate.HasRoom(req) || candidate.Free < a.free+a.free/4)
+}
+
+// formerDecliners returns the peers other than its holders that a pin should not move to.
+func (c *Decider) formerDecliners(req *allocator.Request) (ids []peer.ID) {
+	c.declines.mu.Lock()
+	attempts := maps.Clone(c.declines.attempts[req.Cid.KeyString()])
+	c.declines.mu.Unlock()
+	if len(attempts) == 0 {
+		return nil
+	}
+	candidates, _ := c.Look(nil)
+	for _, candidate := range candidates {
+		if attempts[candidate.ID].rulesOut(candidate, req) && !slices.Contains(req.Have, candidate.ID) {
+			ids = append(ids, candidate.ID)
+		}
+	}
+	return ids
+}
+
 // unablePeers returns the peers that should not get a pin because they declined it, including the
 // peer that declines it now. Their estimated garbage is ignored, since it has proved insufficient.
 func (c *Decider) unablePeers(ctx context.Context, pin api.Pin, req *allocator.Request, now peer.ID, attempts map[peer.ID]attempt) map[peer.ID]bool {
 	out := map[peer.ID]bool{}
 	candidates, _ := c.Look(nil)
 	for _, candidate := range candidates {
-		last := attempts[candidate.ID]
-		backoff := declineBackoff
-		if req.Bytes > 0 {
-			backoff = minDeclineBackoff
-		}
-		candidate.Garbage = 0
-		if last.declined && (time.Since(last.at) <= backoff || !candidate.HasRoom(req) || candidate.Free < last.free+last.free/4) {
+		if attempts[candidate.ID].rulesOut(candidate, req) {
 			out[candidate.ID] = true
 		}
 	}

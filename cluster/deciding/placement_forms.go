@@ -29,6 +29,9 @@ func (c *Decider) requestFor(pin api.Pin) allocator.Request {
 	case pin.Sharding.Complete() && pin.Stored().Mode.MaxDepth() < 0:
 		req.Bytes, req.More = pin.Sharding.Bytes, false
 	}
+	if len(pin.SpreadBy) > 0 && len(req.Have) >= req.Max { // the allocator adds no doubted peer
+		req.Doubted = append(req.Doubted, c.formerDecliners(&req)...)
+	}
 	return req
 }
 

@@ -94,6 +94,9 @@ func (s *spreadSource) move(ctx context.Context, task mover.Task, spend func(uin
 		if !reports.HasCopy() { // content that may not exist must not delay the other moves
 			return agreement.ErrNothingToDo
 		}
+		if decision, due = s.plan(task.Pin, s.Pins.Consider()); !due { // now with its size
+			return agreement.ErrNothingToDo
+		}
 		if !s.pace(ctx, uint64(len(decision.Added))*layout.Of(task.Pin).Stored(reports.Bytes)) {
 			return ctx.Err()
 		}
