@@ -10,7 +10,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 )
@@ -57,7 +59,8 @@ type scan struct {
 	count
 	members *members
 	doubts  []api.Doubt
-	lacks   []map[api.Cid]bool // by member; nil if it is down or unlisted
+	lacks   []map[api.Cid]bool         // by member; nil if it is down or unlisted
+	asked   map[api.Cid]copies.Reports // about the current page
 }
 
 // countPins asks the peers that are up for their unfinished pins, and takes their other pins as complete.
@@ -79,9 +82,11 @@ func (s *Survey) countPins(ctx context.Context, m *members) (*count, error) {
 		if err != nil {
 			return nil, err
 		}
+		c.asked = map[api.Cid]copies.Reports{}
+		c.ask(ctx, slices.DeleteFunc(slices.Clone(page), c.listsCover))
 		consider := s.Pins.Consider()
 		for _, pin := range page {
-			c.add(pin, consider)
+			c.add(ctx, pin, consider)
 		}
 	}
 	c.pause = min(c.pause, idleInterval) + time.Since(start)
@@ -107,14 +112,14 @@ func (s *Survey) unfinishedAt(ctx context.Context, id peer.ID, limit int) map[ap
 	return lacks
 }
 
-func (c *scan) add(pin api.Pin, consider func(api.Pin) (allocator.Decision, error)) {
+func (c *scan) add(ctx context.Context, pin api.Pin, consider func(api.Pin) (allocator.Decision, error)) {
 	form := layout.Of(pin)
 	if form.Coded() && !form.FirstOfStripe() {
 		return
 	}
 	var sources [][]int // the holders of the pin, or of each shard of its stripe
 	now := form.OfStripe(c.State, func(part api.Pin) bool {
-		complete, possible := c.holders(part)
+		complete, possible := c.holders(ctx, part)
 		sources = append(sources, complete)
 		return possible
 	})
@@ -144,22 +149,48 @@ func (c *scan) add(pin api.Pin, consider func(api.Pin) (allocator.Decision, erro
 	}
 }
 
-// holders returns the members that are up and have all of a pin, and whether any that is not down may have it.
-func (c *scan) holders(pin api.Pin) (complete []int, possible bool) {
-	m, candidates := c.members, c.members.up
-	if !pin.IsEverywhere() {
-		candidates = nil
-		for n, id := range pin.Allocations {
-			// A holder that a move has just added may not list the pin yet.
-			if i, member := m.at[id]; member && (n < pin.ReplicationFactorMax || pin.Revision <= m.looked(i)) {
-				candidates = append(candidates, i)
-			}
+// allocated returns the members to which a pin is allocated.
+func (m *members) allocated(pin api.Pin) (holders []int) {
+	if pin.IsEverywhere() {
+		return slices.Concat(m.up, m.doubtful)
+	}
+	for _, id := range pin.Allocations {
+		if i, member := m.at[id]; member {
+			holders = append(holders, i)
 		}
 	}
-	for _, i := range candidates {
-		id := m.all[i].ID
+	return holders
+}
+
+// listsCover reports whether the holders had seen this revision of a pin when they listed what they lack.
+func (c *scan) listsCover(pin api.Pin) bool {
+	return !slices.ContainsFunc(c.members.allocated(pin), func(i int) bool { return c.lacks[i] != nil && pin.Revision > c.members.looked(i) })
+}
+
+// ask gets the holders' reports on pins that their lists do not cover.
+func (c *scan) ask(ctx context.Context, pins []api.Pin) {
+	for batch := range slices.Chunk(pins, relocate.BatchSize) {
+		for _, info := range c.Relocator.Ask.Holdings(ctx, batch...) {
+			c.asked[info.Cid] = copies.In(info)
+			c.pause += pausePerListed
+		}
+	}
+}
+
+// holders returns the members that are up and have all of a pin, and whether any that is not down may have it.
+func (c *scan) holders(ctx context.Context, pin api.Pin) (complete []int, possible bool) {
+	m, covered := c.members, c.listsCover(pin)
+	if _, asked := c.asked[pin.Cid]; !covered && !asked { // a shard from another page
+		c.ask(ctx, []api.Pin{pin})
+	}
+	for _, i := range m.allocated(pin) {
+		id, has := m.all[i].ID, !c.lacks[i][pin.Cid]
+		if !covered {
+			holder := c.asked[pin.Cid].Holder(id)
+			has, possible = holder.Complete(), possible || c.lacks[i] != nil && holder.MayBeComplete()
+		}
 		doubted := slices.ContainsFunc(c.doubts, func(d api.Doubt) bool { return d.Cid == pin.Cid && d.Peer == id })
-		if c.lacks[i] != nil && !c.lacks[i][pin.Cid] && !doubted {
+		if c.lacks[i] != nil && has && !doubted {
 			complete = append(complete, i)
 		}
 		possible = possible || slices.Contains(c.unlisted, id) || slices.Contains(m.doubtful, i)

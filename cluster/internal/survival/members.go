@@ -84,9 +84,13 @@ func (m *members) silent(i int) bool { return m.views[i].Report.Version == "" }
 
 // connectedWithout reports whether some peer outside a zone has a direct path to a quorum there, for which it can relay.
 func (m *members) connectedWithout(zone spread.Zone) bool {
-	relayed := func(a, b int) bool { return slices.Contains(m.views[a].Report.Vitals.Relayed, m.all[b].ID) }
+	indirect := func(a, b int) bool {
+		report, to := &m.views[a].Report, m.all[b].ID
+		return slices.Contains(report.Vitals.Relayed, to) ||
+			slices.ContainsFunc(report.Conditions, func(c api.Condition) bool { return c.Name == api.AlertLink && c.Subject == to.String() })
+	}
 	return slices.ContainsFunc(m.up, func(relay int) bool {
-		direct := slices.DeleteFunc(slices.Clone(m.liveVoters), func(voter int) bool { return relayed(relay, voter) || relayed(voter, relay) })
+		direct := slices.DeleteFunc(slices.Clone(m.liveVoters), func(voter int) bool { return indirect(relay, voter) || indirect(voter, relay) })
 		return !zone.Has[relay] && zone.QuorumWithout(direct, len(m.voters))
 	})
 }
