@@ -48,7 +48,8 @@ func (s *Survey) members() *members {
 		if view.Report.Version != "" {
 			known = member.Tags
 		}
-		up := view.State == api.PeerUp && !view.Report.Stopping && view.Sick == nil
+		up := view.State == api.PeerUp && !view.Report.Stopping && view.Sick == nil &&
+			!view.Report.Wall.IsZero() // a new leader clears it until the next report
 		if up {
 			m.up = append(m.up, i)
 		} else if !view.State.Lost() {

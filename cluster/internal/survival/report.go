@@ -32,7 +32,7 @@ func (s *Survey) Zones() (out []api.ZoneLoss) {
 			remedies = append(remedies, "The other voters reach one another only through this zone; open the ports of a peer in another, and set its cluster.announce.")
 		}
 		if left := zone.Outside(m.usable); left < max(1, minimum) {
-			remedies = append(remedies, fmt.Sprintf("New pins need %d peers with free space, and %d would be left; add peers in other zones.", max(1, minimum), left))
+			remedies = append(remedies, fmt.Sprintf("New pins need %d peers with free space, and %d would be left; restore or add peers in other zones.", max(1, minimum), left))
 		}
 		loss.WritesContinue = len(remedies) == 0
 		if !counted {
@@ -69,7 +69,7 @@ func (s *Survey) pinsRemedy(m *members, last *count) string {
 	case len(m.usable) < len(m.all):
 		return "Some pins lack a copy in another zone; restore the peers that are down, sick or full, or give the pins more replicas."
 	}
-	return "Some pins lack a copy in another zone. Unless it is being fetched, give them more replicas or parity, or tags that allow another zone."
+	return "These pins are still being copied, or have one replica, too little parity, or tags that allow no other zone; change those options."
 }
 
 // betterVotersExist reports whether the quorum could depend on fewer zones, whatever roles operators have set.

@@ -16,6 +16,7 @@ const (
 	repairReuse       = time.Second
 	repairReuseFactor = 10
 	repairMaxReuse    = 20 * time.Second
+	zonesMaxReuse     = 2 * time.Second
 	// repairMaxAge is the age from which an answer is no longer shown.
 	repairMaxAge  = 30 * time.Second
 	repairTimeout = 5 * time.Second
@@ -25,28 +26,32 @@ const (
 // callers choose how long to wait, and many callers cause one request.
 type repairCache struct {
 	fetch  func(context.Context) (api.Repair, error)
+	peers  func() string // identifies the leader and the states of the peers
 	wanted chan struct{}
 
 	mu      sync.Mutex
 	last    api.Repair
 	lastAt  time.Time     // zero if there is no answer
-	next    time.Time     // earliest time of the next request
+	lastOf  string        // peers when last was requested
+	next    time.Time     // earliest time of the next request, unless peers has changed
+	nextOf  string        // peers at the last request
 	pending chan struct{} // closed when the current request ends; nil if there is none
 }
 
-func newRepairCache(fetch func(context.Context) (api.Repair, error)) *repairCache {
-	return &repairCache{fetch: fetch, wanted: make(chan struct{}, 1)}
+func newRepairCache(fetch func(context.Context) (api.Repair, error), peers func() string) *repairCache {
+	return &repairCache{fetch: fetch, peers: peers, wanted: make(chan struct{}, 1)}
 }
 
 // get returns a copy of the latest progress, or nil if there is no recent one. If a request is
 // due, it waits for the answer until ctx ends.
 func (c *repairCache) get(ctx context.Context) *api.Repair {
-	if pending := c.request(); pending != nil {
+	if pending := c.request(c.peers()); pending != nil {
 		select {
 		case <-pending:
 		case <-ctx.Done():
 		}
 	}
+	peers := c.peers()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lastAt.IsZero() || time.Since(c.lastAt) >= repairMaxAge {
@@ -54,15 +59,18 @@ func (c *repairCache) get(ctx context.Context) *api.Repair {
 	}
 	out := c.last
 	out.Sources = slices.Clone(out.Sources)
+	if c.lastOf != peers { // what a further loss would do depends on them
+		out.Zones = nil
+	}
 	return &out
 }
 
 // request starts a request if one is due, and returns the channel of the current one, if any.
-func (c *repairCache) request() <-chan struct{} {
+func (c *repairCache) request(peers string) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pending == nil && !time.Now().Before(c.next) {
-		c.pending = make(chan struct{})
+	if c.pending == nil && (!time.Now().Before(c.next) || peers != c.nextOf && len(c.last.Zones) > 0) {
+		c.pending, c.nextOf = make(chan struct{}), peers
 		c.wanted <- struct{}{} // cannot block: run took the last one before it cleared pending
 	}
 	return c.pending
@@ -88,8 +96,11 @@ func (c *repairCache) refresh(ctx context.Context) {
 	defer c.mu.Unlock()
 	reuse := repairReuse
 	if err == nil {
-		c.last, c.lastAt = repair, time.Now()
+		c.last, c.lastAt, c.lastOf = repair, time.Now(), c.nextOf
 		reuse = min(max(reuse, repairReuseFactor*time.Since(began)), repairMaxReuse)
+		if len(repair.Zones) > 0 { // a slow answer may only have waited for an election
+			reuse = min(reuse, zonesMaxReuse)
+		}
 	}
 	close(c.pending)
 	c.pending, c.next = nil, time.Now().Add(reuse)

@@ -62,7 +62,7 @@ type Service struct {
 
 // New returns a Service. Without Run it has no history and no repair progress.
 func New(deps Deps) *Service {
-	return &Service{deps: deps, repair: newRepairCache(deps.Cluster.Repair), history: newHistory()}
+	return &Service{deps: deps, repair: newRepairCache(deps.Cluster.Repair, deps.peerStates), history: newHistory()}
 }
 
 // Run records the history and fetches the repair progress until ctx is cancelled.

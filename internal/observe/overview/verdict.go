@@ -37,6 +37,9 @@ func (s *snapshot) verdict(found probes) api.Verdict {
 	}
 	problems = slices.Concat(s.leaderProblems(found), problems, s.replicaProblems())
 	problems = append(problems, s.unconfirmedAlerts(problems)...)
+	if len(problems) == 0 {
+		problems = s.uncountedZones(found)
+	}
 	// An absent peer, then an absent disk, comes first among equals, because it usually causes the other problems.
 	absent := func(p api.HealthProblem) int {
 		return slices.Index([]string{api.AlertDisk, api.ProblemUnresponsive, api.AlertPing}, p.Name)
@@ -102,7 +105,7 @@ func (s *snapshot) peerProblems(member api.PeerOverview, found probes) []api.Hea
 	problem := api.HealthProblem{Name: api.ProblemUnresponsive, Status: api.HealthDegraded, Peer: member.ID, PeerName: member.Name,
 		Remedy: "Unless it is restarting, check its process, its load and its network."}
 	switch {
-	case s.hasAlert(member.ID, api.AlertPing), s.hasAlert(member.ID, api.AlertIPFS):
+	case s.hasAlert(member.ID, api.AlertPing), s.hasAlert(member.ID, api.AlertIPFS), s.hasAlert(member.ID, api.AlertSick):
 		return nil
 	case answer.Error != "":
 		problem.Summary, problem.Message = name+" does not respond", answer.Error
@@ -139,7 +142,7 @@ func (s *snapshot) replicaProblems() (out []api.HealthProblem) {
 		out = append(out, api.HealthProblem{Name: api.ProblemRemovedHolders, Status: api.HealthDegraded,
 			Summary: count(s.removedReplicas, "replica is", "replicas are") + " still allocated to removed peers",
 			Message: "these pins have fewer copies than they should until the leader has reallocated them",
-			Remedy:  "Wait for the repair; 'cluster-ctl repair' shows what delays it."})
+			Remedy:  "Wait for the repair; 'cluster-ctl repair status' shows what delays it."})
 	}
 	if total := s.Replicas.Failed - s.Replicas.TenantFailed; total > 0 {
 		var where []string

@@ -58,7 +58,7 @@ var kinds = []Kind{
 		Remedy:  "Votes and copies move automatically. If the alert lasts, see 'cluster-ctl repair status', and the roles in 'cluster-ctl peers ls'."},
 	{Name: "too_few_peers", Summary: "there are too few peers for the default replication", Leader: true,
 		Meaning: "Fewer peers than `replication.min` remain, so adds and pins with the default replication are refused.",
-		Remedy:  "Add peers, or lower the minimum with 'cluster-ctl config set replication.min=N'."},
+		Remedy:  "Add peers, or lower the minimum with 'cluster-ctl config set replication.min=N', and for existing pins with 'cluster-ctl policy apply'."},
 	{Name: "replicas", Summary: "some pins have fewer copies than their minimum", Leader: true, Scanned: true,
 		Meaning: "Pins are below their minimum or lack erasure-coded shards, and no peer can take them.",
 		Remedy:  "Restart the peers that are down, free space on full ones, add peers, or lower the minimum; copies are then made automatically."},
