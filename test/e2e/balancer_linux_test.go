@@ -19,7 +19,7 @@ import (
 // forwarded header, not even Host, and buffering both ways. /bare and /barekubo stream, and send the
 // peer's own address as Host.
 const ordinaryLocations = `
-	location /plain/ {` + nginxDefaults + `client_max_body_size 1m; proxy_pass http://holdfast_ready/; }
+	location /plain/ {` + nginxDefaults + `client_max_body_size 1m; proxy_pass http://holdfast_alive/; }
 	location /plainkubo/ {` + nginxDefaults + `proxy_pass http://holdfast_proxy_1/; }
 	location /bare/ { auth_request off; proxy_set_header Connection ""; proxy_pass http://10.0.0.1:9094/; }
 	location /barekubo/ { auth_request off; proxy_set_header Connection close; proxy_pass http://10.0.0.1:9095/; }`
