@@ -192,7 +192,8 @@ func (v *testPeer) alive(t testing.TB, from host.Host) error {
 // A peer serves exactly the protocols that the fuzzers cover.
 func TestOfferedProtocols(t *testing.T) {
 	v := startTestPeer(t)
-	want := []protocol.ID{api.BlocksProtocol, api.JoinProtocol, api.LendProtocol, libp2ptransport.Protocol, api.ReadsProtocol, api.RPCProtocol, "/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0"}
+	want := []protocol.ID{api.BlocksProtocol, "/holdfast/circuit/1", api.JoinProtocol, api.LendProtocol, libp2ptransport.Protocol, api.ReadsProtocol, api.RPCProtocol,
+		"/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0", "/libp2p/circuit/relay/0.2.0/stop"}
 	if got := v.offered(); !slices.Equal(got, want) {
 		t.Errorf("offered %v, want %v", got, want)
 	}
@@ -249,7 +250,7 @@ func seeds(t testing.TB) [][]byte {
 
 func fuzz(f *testing.F, member bool) {
 	for _, data := range seeds(f) {
-		for id := range byte(6) {
+		for id := range byte(10) {
 			f.Add(id, data)
 		}
 	}

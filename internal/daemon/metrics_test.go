@@ -194,6 +194,9 @@ func TestDocumentedMetricsExist(t *testing.T) {
 		if (strings.HasPrefix(f.Name, "holdfast_backup_") || strings.HasPrefix(f.Name, "holdfast_disk_")) && types[f.Name] == "" {
 			continue // this peer has no backup schedule, and its node no disk
 		}
+		if strings.HasPrefix(f.Name, "holdfast_zone_") && types[f.Name] == "" {
+			continue // this cluster has no zones
+		}
 		if types[f.Name] != f.Type && !absent[f.Name] && !strings.HasPrefix(f.Name, "holdfast_rpc_client_request") {
 			t.Errorf("%s is a %q, and should be a %s", f.Name, types[f.Name], f.Type)
 		}
