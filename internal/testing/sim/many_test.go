@@ -70,7 +70,8 @@ func (c *Cluster) awaitMany(pins int, lost ...*Peer) {
 }
 
 // A peer with many pins is lost, and the leader crashes repeatedly during the repair. Each affected
-// pin gets exactly one new holder, and no other pin changes. SIM_LOST sets the number of pins.
+// pin changes twice, to get one new holder and to release the lost one, and no other pin changes.
+// SIM_LOST sets the number of pins.
 func TestRepairOfMany(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -106,18 +107,18 @@ func TestRepairOfMany(t *testing.T) {
 		leader := c.Leader().proc.Load().daemon
 		changes, known := leader.Pinset().Changes(before)
 		t.Logf("%d pins changed in %d entries of the log", len(changes), leader.Log().Stats().AppliedIndex-before)
-		moved := map[cid.Cid]bool{}
+		moved := map[cid.Cid]int{}
 		for _, change := range changes {
-			moved[change.Cid.Cid] = true
+			moved[change.Cid.Cid]++
 		}
-		if !known || len(changes) != held || len(moved) != held {
+		if !known || len(changes) != 2*held || len(moved) != held {
 			t.Errorf("%d changes of %d pins, for %d that the lost peer held", len(changes), len(moved), held)
 		}
 		for i := range all {
 			pin, _, err := leader.Pinset().Get(c.inlineCid(i).Cid)
 			c.must(err)
-			if moved[pin.Cid.Cid] != (i < held) || len(pin.Allocations) != 2 || slices.Contains(pin.Allocations, lost.ID) {
-				t.Fatalf("pin %d of %d on the lost peer, which is %s: moved: %t, now on %v", i, held, lost.ID, moved[pin.Cid.Cid], pin.Allocations)
+			if (moved[pin.Cid.Cid] == 2) != (i < held) || len(pin.Allocations) != 2 || slices.Contains(pin.Allocations, lost.ID) {
+				t.Fatalf("pin %d of %d on the lost peer, which is %s: changes: %d, now on %v", i, held, lost.ID, moved[pin.Cid.Cid], pin.Allocations)
 			}
 		}
 	})
