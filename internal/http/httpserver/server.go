@@ -210,6 +210,10 @@ func (s *Server) Stopping() <-chan struct{} { return s.stopping }
 // Run serves until ctx is cancelled or a listener fails, then gives running requests
 // shutdownTimeout to finish.
 func (s *Server) Run(ctx context.Context) error {
+	// Closing a connection does not cancel a request whose body is unread.
+	requests, abort := context.WithCancel(context.Background())
+	defer abort()
+	s.server.BaseContext = func(net.Listener) context.Context { return requests }
 	failed := make(chan error, len(s.listeners))
 	for _, ll := range s.listeners {
 		go func() {
@@ -306,10 +310,12 @@ const adminConnections = 32
 // ServeAdmin serves a listener that only the peer's owner can reach, until ctx is cancelled. It
 // applies a connection limit and the default timeouts, but no authentication.
 func ServeAdmin(ctx context.Context, l net.Listener, handler http.Handler) error {
+	requests, abort := context.WithCancel(context.Background())
+	defer abort()
 	timeouts := Timeouts{}.orDefaults()
 	ll := newLimitListener(l, Limits{Connections: adminConnections, PerAddress: adminConnections}, timeouts.Idle, func(net.Conn) {})
 	server := &http.Server{Handler: timeouts.wrap(nil, handler), ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: idleTimeout,
-		BaseContext: func(net.Listener) context.Context { return caller.Self(context.Background()) }, // only the peer's owner can connect
+		BaseContext: func(net.Listener) context.Context { return caller.Self(requests) }, // only the peer's owner can connect
 		ConnContext: withConn, ConnState: trackState, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)}
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stop()
