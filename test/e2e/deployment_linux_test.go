@@ -27,12 +27,10 @@ func TestNginxConfiguration(t *testing.T) {
 	d := deploy(t)
 	root := d.Alice.Shell(`mkdir site; echo hello >'site/a b%2F?.txt'; touch site/empty; cluster-ctl add -r -Q --raw-leaves site`)
 	readAll := `file=/ipfs/` + root + `/a%20b%252F%3F.txt
-		for _ in 1 2 3; do
+		for _ in 1 2 3; do # all share one round robin, so the requests of a round must not be a multiple of three
 			curl -fsS "$CLUSTER_URL/content/file$file" | grep hello
 			curl -fsS "$GATEWAY_URL$file" | grep hello
 			curl -fsS -X POST "$PROXY_URL/api/v0/cat?arg=$file" | grep hello
-		done
-		for _ in 1 2 3; do # the APIs share one round robin
 			curl -fsS "$PINNING_URL/pins" | grep '"count":1'
 		done`
 	d.Alice.Shell(readAll)
@@ -64,6 +62,7 @@ func TestNginxConfiguration(t *testing.T) {
 
 	d.Peers[0].Kill()
 	d.Alice.Shell(`while curl -fs "$CLUSTER_URL/health/ready"; do sleep 0.1; done; for _ in 1 2 3; do curl -fsS "$CLUSTER_URL/version"; done`)
+	d.Alice.Shell(`for _ in 1 2 3; do curl -fsS "$GATEWAY_URL/ipfs/bafkqaaa"; done`) // a gateway needs no leader
 	d.Peers[1].Kill()
 	d.Alice.Shell(`(! ipfs pin ls 2>&1) | grep 'no response from a peer'`)
 	for accept, want := range map[string]string{"text/event-stream": "200 text/event-stream", "*/*": "502 text/html"} {

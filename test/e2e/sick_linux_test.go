@@ -17,25 +17,31 @@ import (
 // The limits allow for a busy machine. The simulation and the benchmarks check the times.
 func TestSickPeerIsNamedAndAvoided(t *testing.T) {
 	t.Parallel()
-	start := func(t *testing.T, disks bool) (leader *fixture.Peer, followers []*fixture.Peer) {
+	start := func(t *testing.T, options fixture.Options) *fixture.Deployment {
 		t.Parallel()
-		d := fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), Bare: true, Disks: disks,
-			Env: []string{"CLUSTER_REPLICATION_MIN=2", "CLUSTER_RAFT_HEARTBEAT_TIMEOUT=1s"}})
+		options.Bin, options.Dir = filepath.Dir(serviceBin), workDir(t)
+		options.Env = []string{"CLUSTER_REPLICATION_MIN=2", "CLUSTER_RAFT_HEARTBEAT_TIMEOUT=1s"}
+		d := fixture.Start(t, options)
 		awaitPeerList(t, d.Peers[0], "three voters", func(list string) bool { return !strings.Contains(list, "learner") })
-		return leaderAndFollowers(t, d)
+		return d
 	}
 	t.Run("the leader's disk freezes", func(t *testing.T) {
-		leader, followers := start(t, true)
+		d := start(t, fixture.Options{Disks: true})
+		leader, followers := leaderAndFollowers(t, d)
 		leader.FreezeDisk()
 		began := time.Now()
 		followers[0].Shell("echo first >f; timeout 50 sh -c 'until cluster-ctl add --allocations " + leader.ID.String() + " f; do :; done'")
 		t.Logf("an add to the frozen peer took %.1f s", time.Since(began).Seconds())
 		wantSickAndAvoided(t, followers[0], leader, "disk of "+leader.Dir)
+		d.Alice.Shell(`root=$(echo site | cluster-ctl add -Q -); for _ in 1 2 3 4; do curl -fsS -m 20 "$GATEWAY_URL/ipfs/$root" | grep site; done`)
+		if strings.Contains(d.AccessLog(), leader.IP+":8080") {
+			t.Error("nginx sent a gateway request to the sick peer")
+		}
 		leader.ThawDisk()
 		eventually(t, time.Minute, "the peer is ready again", leader.REST.Ready)
 	})
 	t.Run("a follower loses packets", func(t *testing.T) {
-		leader, followers := start(t, false)
+		leader, followers := leaderAndFollowers(t, start(t, fixture.Options{Bare: true}))
 		followers[0].Lose(0.2)
 		wantSickAndAvoided(t, leader, followers[0], "lose packets")
 	})
