@@ -60,22 +60,13 @@ func TestUpgradeDuringConversions(t *testing.T) {
 		}
 		return err
 	})
-	collect := func(context.Context) error {
+	eventually(t, startTime, "the conversions end", func(ctx context.Context) error { return c.checkConverted(ctx, pins) })
+	eventually(t, startTime, "a GC", func(context.Context) error {
 		if _, problem, err := last.ctl(time.Minute, "ipfs", "gc"); err != nil {
 			return fmt.Errorf("%w: %s", err, problem)
 		}
 		return nil
-	}
-	nextGC := time.Now().Add(startTime / 2)
-	eventually(t, startTime, "the conversions end", func(ctx context.Context) error {
-		// A new leader keeps unused stripes that lack a shard for ten minutes, or until a GC.
-		if time.Now().After(nextGC) {
-			nextGC = time.Now().Add(startTime / 6)
-			t.Logf("a GC while waiting: %v", collect(ctx))
-		}
-		return c.checkConverted(ctx, pins)
 	})
-	eventually(t, startTime, "a GC", collect)
 	for _, p := range c.peers {
 		c.readConverted(pins, p)
 		p.checkIntact()

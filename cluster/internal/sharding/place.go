@@ -151,10 +151,7 @@ func inherit(pin api.Pin, from api.PinOptions) api.PinOptions {
 }
 
 func (l *Leader) pinShard(ctx context.Context, req ops.PinShardRequest) (api.Pin, error) {
-	err := l.update(ctx, req.Cid, func(current api.Pin) (agreement.Command, error) {
-		if isNew, err := l.admit(req.Layout, current); !isNew {
-			return nil, err
-		}
+	err := l.extend(ctx, req.Layout, req.Cid, func() (agreement.Command, error) {
 		shard, err := l.newShard(req, nil)
 		return state.PinCommand{Pin: shard, At: l.Wall()}, err
 	})
@@ -169,12 +166,36 @@ func (l *Leader) pinShard(ctx context.Context, req ops.PinShardRequest) (api.Pin
 	return shard, err
 }
 
+// extend commits the command that adds a shard, or the stripe that begins with it, if the layout admits it. It locks
+// the layout's pin, so that reportBuild does not count the shards in between.
+func (l *Leader) extend(ctx context.Context, layout string, id api.Cid, command func() (agreement.Command, error)) error {
+	root, _, err := l.State.PinOfLayout(layout)
+	if err != nil {
+		return err
+	}
+	return l.update(ctx, cmp.Or(root.Cid, id), func(locked api.Pin) (agreement.Command, error) {
+		if isNew, err := l.admit(layout, id, locked.Sharding.Target()); !isNew {
+			return nil, err
+		}
+		return command()
+	})
+}
+
 // admit reports whether a layout takes a new shard. Without an error, false means that an earlier attempt has pinned it.
-func (l *Leader) admit(layout string, current api.Pin) (bool, error) {
-	if used, err := l.inUse(layout); err != nil || !used || current.Revision != 0 && current.ShardOf != layout {
+// target is that of the layout's pin, or nil during an add.
+func (l *Leader) admit(layout string, id api.Cid, target *api.Sharding) (bool, error) {
+	current, exists, err := l.State.Get(id.Cid)
+	if err != nil {
+		return false, err
+	}
+	// The late shard of an overtaken builder would stay as long as the pin (INV-SWEPT).
+	if !exists && target != nil && (target.Layout != layout || target.Shards > 0) {
+		return false, errAbandoned()
+	}
+	if used, err := l.inUse(layout); err != nil || !used || exists && current.ShardOf != layout {
 		return false, cmp.Or(err, errAbandoned())
 	}
-	return current.Revision == 0, nil
+	return !exists, nil
 }
 
 // newShard returns the pin of a shard. stripe may be nil.

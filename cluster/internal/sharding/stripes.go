@@ -71,10 +71,7 @@ func (l *Leader) pinStripe(ctx context.Context, req ops.PinStripeRequest) error 
 	if len(ids) == 0 || len(req.Holders) != len(ids) || len(req.Sizes) != len(ids) {
 		return api.Errorf(api.CodeInvalid, "each shard of a stripe needs a holder and a size")
 	}
-	err := l.update(ctx, ids[0], func(current api.Pin) (agreement.Command, error) {
-		if isNew, err := l.admit(req.Layout, current); !isNew {
-			return nil, err
-		}
+	err := l.extend(ctx, req.Layout, ids[0], func() (agreement.Command, error) {
 		cmd := state.StripeCommand{At: l.Wall()}
 		for i, id := range ids {
 			req.Options.ShardSize = req.Sizes[i]

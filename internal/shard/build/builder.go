@@ -160,6 +160,8 @@ func (b *Builder) build(ctx context.Context, pin api.Pin, holders []peer.AddrInf
 		return sourcegateway.Explain(context.Cause(ctx), sourcegateway.Problems(t.err))
 	case t.err != nil:
 		return t.err
+	case b.overtaken(pin):
+		return errSuperseded
 	case errors.Is(err, api.ErrNotEnoughPeers) && pin.Sharding.State == api.ShardsBuilding && pin.Sharding.Erasure != "":
 		b.reportUnplaced(ctx, t, err)
 	}
@@ -196,6 +198,12 @@ func (b *Builder) superseded(pin api.Pin) bool {
 	now, _, err := b.Pinset.Get(pin.Cid.Cid)
 	now.Sharding = now.Sharding.Target()
 	return err == nil && (b.builderOf(now) != b.Self || now.Sharding.Layout != pin.Sharding.Layout || now.Sharding.State != pin.Sharding.State)
+}
+
+// overtaken reports whether all shards of a pin exist by now, so that the leader refuses further ones.
+func (b *Builder) overtaken(pin api.Pin) bool {
+	now, _, err := b.Pinset.Get(pin.Cid.Cid)
+	return err == nil && now.Sharding != nil && now.Sharding.Target().Shards > 0
 }
 
 // storageError keeps the tracker from taking another peer's failure for one of its own node or disk.

@@ -50,3 +50,19 @@ func TestCancelledBuildExplainsSourceGateways(t *testing.T) {
 type unclaimedPinset struct{ Pinset }
 
 func (unclaimedPinset) ClaimsOn(cid.Cid) ([]api.Claim, error) { return nil, nil }
+
+type builtPinset struct{ unclaimedPinset }
+
+func (builtPinset) Get(cid.Cid) (api.Pin, bool, error) {
+	return api.Pin{Sharding: &api.Sharding{State: api.ShardsBuilding, Shards: 1}}, true, nil
+}
+
+func TestOvertakenBuildIsNoFailure(t *testing.T) {
+	b := &Builder{Index: emptyIndex{}, Pinset: builtPinset{}, Live: func() []peer.ID { return nil },
+		Stream: func(context.Context, api.Pin, []peer.AddrInfo) contract.Reading { return nil },
+		Store:  func(context.Context, api.Pin, iter.Seq2[blocks.Block, error]) error { return errors.New("refused") }}
+	pin := api.Pin{Sharding: &api.Sharding{State: api.ShardsBuilding}}
+	if err := b.build(t.Context(), pin, nil, func(_, _ uint64) {}, nil); !errors.Is(err, errSuperseded) {
+		t.Error(err)
+	}
+}

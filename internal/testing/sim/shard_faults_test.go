@@ -87,11 +87,41 @@ func TestFaultsDuringWorkOnShards(t *testing.T) {
 	}
 }
 
-// A builder that another has overtaken may still pin a shard, with the options that the pin had when it began.
+// A builder that restarts still finds its conversion unfinished in its own pinset (INV-SWEPT).
+func TestRestartedBuilderAddsNoShards(t *testing.T) {
+	slow.Test(t)
+	for to, code := range map[string]api.Erasure{ops.ToShards: "", ops.ToErasure: "2+1"} {
+		t.Run(to, func(t *testing.T) {
+			simulate(t, Options{Peers: 4, WriteDelay: 100 * time.Millisecond, Configure: keepDegraded}, func(c *Cluster) {
+				d := c.newMovedDAG().store(replicas(1, 2))
+				builder := d.firstHolder()
+				c.must(d.requestForm(to, code))
+				time.Sleep(100 * time.Millisecond)
+				builder.Stop()
+				c.until("another builder", func() error {
+					if root, _ := d.stored(); root.Sharding.Shards == 0 {
+						return errors.New("no other holder has built the shards")
+					}
+					return nil
+				})
+				for _, p := range c.others(builder) { // its node is ready before it has caught up
+					c.net.block(p.ID, builder.ID, true)
+				}
+				time.AfterFunc(300*time.Millisecond, c.net.heal)
+				c.Start(builder)
+				if root := d.expectCode(code); d.pinset().ShardCount() != root.Sharding.Shards {
+					c.fail("INV-SWEPT", "the pinset has %d shards, and the pin needs %d", d.pinset().ShardCount(), root.Sharding.Shards)
+				}
+			})
+		})
+	}
+}
+
+// A builder pins each shard with the options that the pin had when it began.
 func TestLateShardGetsCurrentOptions(t *testing.T) {
-	simulate(t, three, func(c *Cluster) {
+	simulate(t, Options{Peers: 3, WriteDelay: time.Second}, func(c *Cluster) {
 		user := &shardClient{world: c.world, data: newDataset(c.report, "abc"), rng: c.newRand(), copies: 2}
-		user.add(ops.ToShards)
+		user.pin(ops.ToShards)
 		pin := user.stored()
 		late := ops.PinShardRequest{Cid: Cid(0), Layout: pin.Sharding.Layout, Options: replicas(1, 1), Holders: []peer.ID{c.Leader().ID}}
 		c.must(c.Use(c.Leader(), requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
