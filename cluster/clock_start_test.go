@@ -127,3 +127,41 @@ func TestLonePeerStartsWithAWrongClock(t *testing.T) {
 		})
 	}
 }
+
+func TestLonePeerRecoversFromAStartInTheFuture(t *testing.T) {
+	tenants(t, 1, nil, func(t *testing.T, w *tenantWorld) {
+		wantCode(t, "before", w.tryExpiringPin(1), "")
+		ahead := w.bootWithClock(2 * time.Hour)
+		wantCode(t, "add", w.add("a", 2, 100), "")
+		stop := w.lead()
+		time.Sleep(5 * time.Minute)
+		stop()
+		*ahead = 0
+		stop = w.lead()
+		for _, claims := range []int{1, 0} {
+			if time.Sleep(30 * time.Minute); len(w.claims("a", 1)) != claims || w.hasClockAlert() {
+				t.Errorf("%d claims, want %d; alerts: %+v", len(w.claims("a", 1)), claims, w.cluster.Alerts())
+			}
+		}
+		stop()
+		w.bootWithClock(0)
+		wantCode(t, "after a restart", w.tryExpiringPin(3), "")
+	})
+}
+
+// The last write does not show that the new time is right, because the old clock has dated it.
+func TestAlertLastsAsLongAsTheClockWasSetBack(t *testing.T) {
+	tenants(t, 1, nil, func(t *testing.T, w *tenantWorld) {
+		ahead := w.bootWithClock(0)
+		w.cluster.Now()
+		for _, back := range []time.Duration{2 * time.Hour, oneDay} {
+			*ahead = -back
+			for i, want := range []bool{true, true, false} {
+				if w.hasClockAlert() != want {
+					t.Errorf("check %d at %s: the alerts are %+v", i, *ahead, w.cluster.Alerts())
+				}
+				time.Sleep(back/2 + time.Minute)
+			}
+		}
+	})
+}

@@ -20,6 +20,13 @@ type Clock struct {
 	wallStart    time.Time              // wall-clock time when this peer started
 	start        time.Time              // the same moment on the monotonic clock
 	expiryPaused atomic.Pointer[string] // why expiry is paused; nil if it is not, or this peer is not the leader
+	lastJump     atomic.Pointer[seenJump]
+}
+
+// seenJump is a result of Clock.jump, and when it first occurred on the monotonic clock.
+type seenJump struct {
+	by time.Duration
+	at time.Time
 }
 
 // NewClock returns the clock of a peer that starts now.
@@ -37,6 +44,22 @@ func (c *Peers) NewClock() *Clock {
 // jump returns how far the wall clock was set forward (or back, if negative) since the start.
 func (c *Clock) jump() time.Duration {
 	return c.deps.Wall().Round(0).Sub(c.wallStart.Add(time.Since(c.start)))
+}
+
+// suspectJump is jump, but returns 0 for a step back that looks like a correction: the clock is not before the time
+// that the last write proves, or it has made up for the step. A jump forward stays suspect, because expiry ignores it.
+func (c *Clock) suspectJump() time.Duration {
+	jump, seen := c.jump(), c.lastJump.Load()
+	if seen == nil || (jump-seen.by).Abs() > clockTolerance {
+		seen = &seenJump{by: jump, at: time.Now()}
+		c.lastJump.Store(seen)
+	}
+	last := c.agreed.start.Load()
+	fits := last != nil && !last.wall.IsZero() && last.earliest().Sub(c.deps.Wall()) <= clockTolerance
+	if jump < 0 && (fits || time.Since(seen.at) >= jump.Abs()) {
+		return 0
+	}
+	return jump
 }
 
 // skews returns how far this peer's clock and those of the other reporting peers are ahead of the leader's.
@@ -137,7 +160,7 @@ func (c *Clock) Conditions() []api.Condition {
 		found = append(found, alerts.Raise(api.Condition{Name: api.AlertExpiryWaits, Message: *wait})...)
 	}
 	own, others := c.deps.skews()
-	switch off, jump := own-median(append(others, own)), c.jump(); {
+	switch off, jump := own-median(append(others, own)), c.suspectJump(); {
 	case api.CodeOf(doubt) == api.CodeConflict:
 		found = append(found, alerts.Raise(api.Condition{Name: api.AlertClock, Message: doubt.Error()})...)
 	case off.Abs() > clockTolerance:
