@@ -41,3 +41,17 @@ func TestRebalanceFromTheFutureDelaysTheNextByAnHour(t *testing.T) {
 		}
 	})
 }
+
+func TestFailedProofFromTheFutureIsRepaired(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFetchWorld(t, 4, 0, nil)
+		w.have(1, factors(1, 2), 1, 2)
+		for _, ahead := range []time.Duration{0, oneDay} {
+			w.cluster.peers.Doubt([]api.Doubt{{Peer: testPeer(1), Cid: testCid(1), Since: time.Now().Add(ahead)}}, nil)
+			w.repairRounds(w.cluster.duties.Mover())
+			if pin := w.get(testCid(1)); (pin.AllocatedTo(testPeer(0)) || pin.AllocatedTo(testPeer(3))) != (ahead > 0) {
+				t.Errorf("%s ahead: the pin is on %v", ahead, pin.Allocations)
+			}
+		}
+	})
+}

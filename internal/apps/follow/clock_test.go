@@ -3,6 +3,8 @@ package follow
 import (
 	"testing"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 // A version that was found while the clock was a year ahead ends like any other.
@@ -26,5 +28,16 @@ func TestVersionFromTheFutureEnds(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestFailureFromTheFutureRaisesTheAlert(t *testing.T) {
+	for ahead, want := range map[time.Duration]int{time.Second: 0, 2 * time.Hour: 1} {
+		l := NewLeader(Deps{Wall: time.Now})
+		l.workers[followKey{"acme", "site"}] = &worker{namespace: "acme", name: "site",
+			health: api.FollowHealth{LastError: "no record", FailingSince: time.Now().Add(ahead)}}
+		if got := l.Conditions(); len(got) != want {
+			t.Errorf("%s ahead: the alerts are %+v", ahead, got)
+		}
 	}
 }
