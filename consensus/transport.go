@@ -22,7 +22,7 @@ const (
 type TransportConfig struct {
 	Layer raft.StreamLayer // addressed by peer ID; closed with the transport
 	// Timeout limits one message, or each 256 KiB of a snapshot. The default is 2 s and the minimum 1
-	// s, because a follower responds only after its fsync.
+	// s, because a follower responds only after its fsync. A large message gets more time while it advances.
 	Timeout time.Duration
 	Logger  *slog.Logger
 }
@@ -105,7 +105,11 @@ type closingLayer struct {
 func (l *closingLayer) Accept() (net.Conn, error) { return l.add(l.StreamLayer.Accept()) }
 
 func (l *closingLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	return l.add(l.StreamLayer.Dial(address, timeout))
+	conn, err := l.add(l.StreamLayer.Dial(address, timeout))
+	if err != nil {
+		return nil, err
+	}
+	return &progressConn{Conn: conn, timeout: timeout}, nil
 }
 
 func (l *closingLayer) add(conn net.Conn, err error) (net.Conn, error) {
