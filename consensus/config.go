@@ -26,8 +26,8 @@ type Config struct {
 	// ElectionTimeout is how long a candidate waits for votes (HeartbeatTimeout). It must be at least
 	// HeartbeatTimeout.
 	ElectionTimeout time.Duration
-	// LeaderLease is how long a leader stays leader without contact to a quorum (HeartbeatTimeout). It
-	// must be at most HeartbeatTimeout.
+	// LeaderLease is how long a leader stays leader without contact to a quorum. It must be at most
+	// HeartbeatTimeout. By default it is that, or up to three times that while responses are outstanding.
 	LeaderLease time.Duration
 	// CommitTimeout is how often an idle leader sends its commit index to each voter (50 ms, with
 	// jitter of up to 100%).

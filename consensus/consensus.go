@@ -65,10 +65,12 @@ type Log struct {
 	ready         chan struct{} // closed when Raft has started
 	stopping      chan struct{} // closed when Run starts to shut down
 	done          chan struct{} // closed when Run returns
+	defaultLease  time.Duration // 0 if Config.LeaderLease is set
 }
 
 // New validates the configuration and returns a Log. It starts nothing and does not access the disk.
 func New(config Config, deps Deps) (*Log, error) {
+	explicitLease := config.LeaderLease != 0
 	config = config.withDefaults()
 	if err := config.validate(); err != nil {
 		return nil, fmt.Errorf("configure consensus: %w", err)
@@ -88,6 +90,9 @@ func New(config Config, deps Deps) (*Log, error) {
 		ready:     make(chan struct{}),
 		stopping:  make(chan struct{}),
 		done:      make(chan struct{}),
+	}
+	if !explicitLease {
+		l.defaultLease = config.LeaderLease
 	}
 	l.resyncing.Store(config.Resync)
 	store := snapshots.New(deps.FS, deps.FS.PathJoin(config.Dir, "snapshots"), logger)

@@ -2,6 +2,8 @@ package consensus
 
 import (
 	"errors"
+	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -15,11 +17,13 @@ import (
 //   - A learner demands entries with an AppendEntries request of term 0, which no leader has.
 type pacedTransport struct {
 	closableTransport
-	pacer *pacer
+	pacer      *pacer
+	lease      time.Duration  // that sendHeartbeat extends; 0 if it must not
+	heartbeats sync.WaitGroup // in transit
 }
 
-func newPacedTransport(inner closableTransport, pacer *pacer) *pacedTransport {
-	return &pacedTransport{closableTransport: inner, pacer: pacer}
+func newPacedTransport(inner closableTransport, pacer *pacer, lease time.Duration) *pacedTransport {
+	return &pacedTransport{closableTransport: inner, pacer: pacer, lease: lease}
 }
 
 // transport returns t as a raft.Transport, with pre-vote support if the wrapped transport has it.
@@ -37,20 +41,27 @@ func (t *pacedTransport) transport() raft.Transport {
 // after their response, so that Raft builds the next one from the log as it is then.
 func (t *pacedTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	heartbeat := isHeartbeat(args)
-	if heartbeat {
+	if isHeartbeat(args) {
 		t.pacer.holdHeartbeat(id, args.Term)
+		return t.sendHeartbeat(id, target, args, resp)
 	}
+	err := t.send(id, target, args, resp)
+	if err != nil {
+		t.pacer.holdFailure(id, args.Term, appendHold)
+	} else if resp.Success {
+		t.pacer.holdEntries(id, args)
+	}
+	return err
+}
+
+// send sends a request and records its outcome.
+func (t *pacedTransport) send(id raft.ServerID, target raft.ServerAddress,
+	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	err := t.closableTransport.AppendEntries(id, target, args, resp)
 	succeeded := err == nil && resp.Success
 	t.pacer.record(id, args, succeeded, succeeded && resp.NoRetryBackoff)
 	if err == nil {
 		t.pacer.recordResponse(id)
-	} else if !heartbeat {
-		t.pacer.holdFailure(id, args.Term, appendHold)
-	}
-	if succeeded && !heartbeat {
-		t.pacer.holdEntries(id, args)
 	}
 	return err
 }

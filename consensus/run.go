@@ -23,7 +23,7 @@ func (l *Log) Run(ctx context.Context) error {
 	notify := make(chan bool)
 	sick := newSickTransport(l)
 	fence := newSnapshotFence(sick.transport(), l.store, l.fenced, l.applied, l.failure, &l.resyncing)
-	paced := newPacedTransport(fence.transport(), l.pacer)
+	paced := newPacedTransport(fence.transport(), l.pacer, l.defaultLease)
 	r, err := l.start(notify, paced.transport())
 	if err != nil {
 		close(l.stopping)
@@ -52,6 +52,7 @@ func (l *Log) Run(ctx context.Context) error {
 	}
 	close(l.stopping)
 	l.stop(r, &batching)
+	paced.heartbeats.Wait()
 	close(stopped)
 	close(fence.quit)
 	fencing.Wait()
