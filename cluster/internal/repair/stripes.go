@@ -40,7 +40,14 @@ func (r *replicaSource) shardDue(pin api.Pin, lost losses) (margin int, due bool
 		return lost[id].urgency == belowMinimum && (recent || health.Margin() > 0)
 	}
 	// Nothing is gained by keeping a lost holder beside a complete one.
-	return health.Margin(), health.Urgent() || lost.live(pin) > 0 || !slices.ContainsFunc(pin.Allocations, inGrace)
+	due = health.Urgent() || lost.live(pin) > 0 || !slices.ContainsFunc(pin.Allocations, inGrace)
+	return health.Margin(), due || health.Margin() == 0 && r.beingAdded(pin)
+}
+
+// beingAdded reports whether the add that wrote a shard is still running. It waits until each stripe has a margin.
+func (r *Repairer) beingAdded(shard api.Pin) bool {
+	lease, err := r.State.Record(state.RecordKey{Kind: state.ShardLeaseKind, Name: layout.Of(shard).PartOf()})
+	return err == nil && lease.Revision != 0
 }
 
 // replaceShard is Pins.Replace for a coded shard. A new holder of a stripe without margin fetches it first.

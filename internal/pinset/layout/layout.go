@@ -87,6 +87,9 @@ func (l Layout) ID() string {
 	return l.pin.Sharding.Layout
 }
 
+// PartOf returns the ID of the shards that the pin is one of. It is empty unless IsPart.
+func (l Layout) PartOf() string { return l.pin.ShardOf }
+
 // Stored returns the bytes that a holder stores of the size that it reports.
 func (l Layout) Stored(reported uint64) uint64 {
 	if !l.StoresBlocks() {
