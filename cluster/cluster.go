@@ -336,7 +336,7 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 			Voters: survival.Voters{Members: func() []api.RaftMember { return deps.Membership.Members() }, Wanted: cfg.Voters}})
 	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, agreement: c.agreement, deps: deps, operations: c.operations}
 	c.shards = &sharding.Leader{Defaults: defaults, State: deps.State, Agreement: c.agreement, Pins: decider, Ask: statusquery.Over(c.Statuses),
-		Watcher: c.Watcher(), Wall: deps.Wall, Logger: deps.Logger}
+		Watcher: c.Watcher(), View: deps.Peers.View, Wall: deps.Wall, Logger: deps.Logger}
 	c.shards.Factors, _ = deps.Peers.(replication.Source)
 	c.tokenUses = new(tokenUses)
 	c.registerOperations()

@@ -71,6 +71,7 @@ func (c *Decider) fillUp(ctx context.Context, req api.PinRequest, options api.Pi
 	}
 	for peers := c.Peers(failed); request.Min > 0; request.Min-- { // get as close to the minimum as possible
 		if decision, err := peers.Place(request); err == nil {
+			decision = c.avoidLate(ctx, peers, request, decision, len(failed) > 0)
 			return append(holders, decision.Added[:min(missing, len(decision.Added))]...)
 		}
 	}

@@ -39,7 +39,9 @@ func asNoSpace(err error, peers *allocator.Peers, req *allocator.Request) error 
 // place chooses the holders of one pin.
 func (c *Decider) place(ctx context.Context, req allocator.Request) (decision allocator.Decision, err error) {
 	err = c.withPeers(ctx, func(peers *allocator.Peers) error {
-		decision, err = c.placeWithSize(ctx, peers, req)
+		if decision, err = c.placeWithSize(ctx, peers, req); err == nil {
+			decision = c.avoidLate(ctx, peers, req, decision, false)
+		}
 		return asNoSpace(err, peers, &req)
 	})
 	return decision, err

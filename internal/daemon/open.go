@@ -317,8 +317,9 @@ func (d *Daemon) openCluster() (err error) {
 		Peers:         monitorWithDefaults{d.monitor, d.settings},
 		Tracker:       indexedTracker{d.tracker, d.shardIndex, d.ReadMembers},
 		Node:          d.node,
-		Remote:        d.remote,
+		Remote:        watchedRemote{d.remote, d.health.Peers},
 		Health:        d.health.Peers,
+		Unresponsive:  d.unresponsive,
 		Reads:         reads,
 		Operations:    d.remote,
 		Key:           d.opts.Identity.Key,
@@ -338,7 +339,7 @@ func (d *Daemon) openCluster() (err error) {
 		deps.Backup = d.backups.Report
 	}
 	if d.host != nil {
-		deps.Connected, deps.Unresponsive = d.addresses.Reaches, d.addresses.Unresponsive
+		deps.Connected = d.addresses.Reaches
 	}
 	if d.cluster, err = cluster.New(d.clusterConfig(), deps); err != nil {
 		return err
@@ -422,7 +423,7 @@ func (d *Daemon) openAdder() (err error) {
 		DiskSpace:      d.simulatedSpace(),
 		CheckClock:     d.cluster.CheckClock,
 		CredentialTime: d.cluster.CredentialTime,
-		Unresponsive:   func(id peer.ID) bool { return d.host != nil && d.addresses.Unresponsive(id) },
+		Unresponsive:   d.unresponsive,
 	})
 	return err
 }

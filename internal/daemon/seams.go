@@ -58,6 +58,8 @@ type Seams struct {
 	Refuses func(peer.ID) time.Duration
 	// Probe stands in for the cluster swarm's check that a peer responds. It may be nil.
 	Probe func(context.Context, peer.ID) error
+	// Unresponsive stands in for the cluster swarm's record of unanswered pings. It may be nil.
+	Unresponsive func(peer.ID) bool
 	// Loss stands in for the cluster swarm's measurement of packet loss. It may be nil.
 	Loss func() []api.LinkLoss
 	// Addresses returns the addresses at which other peers reach this one, without the /p2p suffix.

@@ -29,6 +29,8 @@ func (d *Daemon) openShardIndex(g *worker.Group) {
 		Peers:      func() index.Peers { return d.blockSources() },
 		Stripes:    d.decoder,
 		CodedOn: func(ctx context.Context, id peer.ID, wanted []api.Cid) ([]api.Cid, error) {
+			ctx, stop := d.health.Peers.Watch(ctx, id)
+			defer stop()
 			return d.remote.CodedShards(ctx, id, wanted)
 		},
 		FS:     d.seams.FS,

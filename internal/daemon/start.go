@@ -73,7 +73,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 	}
 	_ = d.loadSettings(ctx) // before this peer can lead; followSettings repeats it and reports a failure
 	// Kubo keeps the table reachable after it stops, and through the pings the entire peer.
-	g.AtStop("peer health", func() error { d.health.Peers.UsePings(nil); d.health.Peers.UseConnections(nil); return nil })
+	g.AtStop("peer health", func() error { d.disconnectHealth(); return nil })
 	if err = d.startCore(g); err == nil {
 		err = d.awaitResync(ctx, g)
 	}

@@ -2,6 +2,7 @@ package sickness
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"iter"
 	"maps"
@@ -40,6 +41,7 @@ var ErrSlow = errors.New("the peer is sick")
 type Table struct {
 	mu           sync.Mutex
 	unresponsive func(peer.ID) bool
+	probe        func(context.Context, peer.ID) error
 	connectedAt  func(peer.ID) time.Time
 	members      map[peer.ID]peer.ID // by IPFS node
 	sick         map[peer.ID]*api.Sickness

@@ -41,6 +41,7 @@ type Leader struct {
 	Pins      Pins
 	Ask       statusquery.Asker
 	Watcher   *watch.Watcher
+	View      func() []api.PeerView
 	Wall      func() time.Time
 	Logger    *slog.Logger
 
@@ -58,7 +59,7 @@ func (l *Leader) Bindings() []operation.Binding {
 	return []operation.Binding{
 		ops.Convert.Bind(l.convert),
 		ops.LeaseShards.Bind(operation.NoResponse(l.lease)),
-		ops.PlaceShard.Bind(l.place),
+		ops.PlaceShard.Bind(l.placeAvoidingLate),
 		ops.PinShard.Bind(l.pinShard),
 		ops.PinStripe.Bind(operation.NoResponse(l.pinStripe)),
 		ops.ReportBuild.Bind(operation.NoResponse(l.reportBuild)),

@@ -103,11 +103,7 @@ func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.B
 				tried = "" // search once per request for a better source
 			}
 			if tried != "" && (q.lost == nil || q.elsewhere) {
-				for b, err := range r.peers.fetch(ctx, tried, slices.Clone(q.missing)) {
-					if err != nil || !q.emit(b) {
-						break // other peers may have the rest
-					}
-				}
+				r.fromSource(ctx, q, tried)
 			}
 			if len(q.missing) == 0 {
 				return
@@ -116,6 +112,20 @@ func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.B
 				yield(nil, err)
 				return
 			}
+		}
+	}
+}
+
+// fromSource asks one peer for the missing blocks. It gives up on one that hangs, unless a search has found no better.
+func (r *session) fromSource(ctx context.Context, q *request, source peer.ID) {
+	if r.peers.Health != nil && !r.peers.avoids(source) {
+		var stop func()
+		ctx, stop = r.peers.Health.Watch(ctx, source)
+		defer stop()
+	}
+	for b, err := range r.peers.fetch(ctx, source, slices.Clone(q.missing)) {
+		if err != nil || !q.emit(b) {
+			return // other peers may have the rest
 		}
 	}
 }

@@ -25,6 +25,8 @@ type Options struct {
 	CommandVersion uint32                  // highest command version that the peers support; 0 means the current one
 	HTTP           bool                    // the peers serve their HTTP APIs; see Peer.Dial
 	ZoneLink       ZoneLink                // between peers with different tags "zone"
+	// Pings makes a cut link stall its open streams, and lets peers detect that by pings, as in the cluster swarm.
+	Pings bool
 	// TuneTracker adjusts each peer's tracker settings. It may be nil.
 	TuneTracker func(*pintracker.Config)
 	// ExtendNode adds optional methods to each peer's IPFS node. It may be nil.

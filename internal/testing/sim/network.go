@@ -19,6 +19,7 @@ type link struct{ from, to peer.ID }
 type network struct {
 	seed      uint64
 	snapshots atomic.Uint64 // number of snapshots sent
+	stalls    bool          // see Options.Pings
 
 	mu            sync.Mutex
 	wan           wan
@@ -83,6 +84,13 @@ func (n *network) block(from, to peer.ID, closed bool) {
 	defer n.mu.Unlock()
 	n.blocked[link{from, to}] = closed
 	n.changedAt[link{from, to}] = time.Now()
+}
+
+// isCut reports whether a link is blocked in either direction, which stops a connection in both.
+func (n *network) isCut(l link) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.blocked[l] || n.blocked[link{l.to, l.from}]
 }
 
 // degrade makes one link slow or lossy. Zero values make it healthy.

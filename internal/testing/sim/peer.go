@@ -72,7 +72,8 @@ type process struct {
 	reads   *faultfs.FS                          // injects read faults
 	node    atomic.Pointer[nodeseam.Node]        // nil unless an embedded node has opened
 	disks   freezer
-	ports   ports // its HTTP listeners
+	silent  sync.Map // the peers that have left a ping unanswered
+	ports   ports    // its HTTP listeners
 }
 
 func (i *process) crashed() bool {
@@ -166,7 +167,8 @@ func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 		TuneTracker:    p.world.options.TuneTracker,
 		CommandVersion: p.commandVersion,
 		Listen:         proc.listenFunc(),
-		Probe:          p.world.probe(),
+		Probe:          proc.probe(),
+		Unresponsive:   proc.unresponsive,
 		Loss:           p.measureLoss,
 		Raft: func(allowed func(peer.ID) bool) (daemon.RaftBackend, error) {
 			proc.raft.allowed.Store(&allowed)

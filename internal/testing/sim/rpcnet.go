@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -60,16 +61,38 @@ func (l rpcLink) guard(ctx context.Context, to peer.ID, do func(context.Context)
 	return err
 }
 
-// probe returns the check by which an add avoids a peer that is down. Only clusters with embedded nodes have it, so
+// probe returns the check by which an add avoids a peer that is down. Only clusters with embedded nodes or Pings have it, so
 // that the other tests reach the failures that follow it.
-func (w *world) probe() func(context.Context, peer.ID) error {
-	if !w.options.Embedded {
+func (i *process) probe() func(context.Context, peer.ID) error {
+	w := i.peer.world
+	if !w.options.Embedded && !w.options.Pings {
 		return nil
 	}
-	return func(_ context.Context, to peer.ID) error {
-		if w.net.find(to) == nil {
+	return func(ctx context.Context, to peer.ID) error {
+		for sent := time.Now(); w.options.Pings && w.net.isCut(link{i.peer.ID, to}) && !i.unresponsive(to); {
+			if !pause(ctx, retransmitTimeout) {
+				return ctx.Err()
+			}
+			if time.Since(sent) >= pingTimeout {
+				i.silent.Store(to, true)
+			}
+		}
+		if w.net.find(to) == nil || i.unresponsive(to) {
 			return api.Errorf(api.CodeUnavailable, "peer %s does not answer", to)
 		}
 		return nil
 	}
+}
+
+// pingTimeout is that of the cluster swarm.
+const pingTimeout = 3 * time.Second
+
+// unresponsive reports whether a ping to a peer has timed out, and the link is still cut.
+func (i *process) unresponsive(id peer.ID) bool {
+	_, silent := i.silent.Load(id)
+	if silent && !i.peer.world.net.isCut(link{i.peer.ID, id}) {
+		i.silent.Delete(id)
+		return false
+	}
+	return silent
 }

@@ -92,6 +92,8 @@ func (n *network) relay(ctx context.Context, l link, from, to reflect.Value) boo
 		}
 	}()
 	for s := range inTransit {
+		for n.stalls && n.isCut(l) && pause(ctx, retransmitTimeout) {
+		}
 		if ctx.Err() == nil && pause(ctx, time.Until(s.arrives)) {
 			reflect.Select([]reflect.SelectCase{done, {Dir: reflect.SelectSend, Chan: to, Send: s.message}})
 		}

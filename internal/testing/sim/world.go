@@ -55,6 +55,7 @@ func newWorld(t testing.TB, o Options) *world {
 	w := &world{report: &report{t: t, seed: o.Seed}, seededRand: seededRand{random: rand.New(rand.NewPCG(o.Seed, 1))},
 		options: o, net: newNetwork(o.Seed), nodes: fake.NewWorld(time.Millisecond), swarm: simnode.NewSwarm()}
 	w.peers.Store(&[]*Peer{})
+	w.net.stalls = o.Pings
 	w.logger = w.newLogger()
 	w.rpc = &rpc.Memory{Link: w.net.fate}
 	w.swarm.BlockTime = w.blockTime
