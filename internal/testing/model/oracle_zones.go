@@ -34,20 +34,21 @@ func (r *run) zoneLosses() map[string]api.ZoneLoss {
 func (r *run) awaitBestLayout() (said map[string]api.ZoneLoss) {
 	r.await(func() *Failure {
 		said = r.zoneLosses()
-		essential, spreads := 0, r.contentCanSpread()
+		essential, excused := 0, r.excusedPins(r.statusOfPin)
 		for zone, loss := range said {
 			if !loss.WritesContinue {
 				essential++
 			}
-			if spreads && (*loss.UnreadablePins > 0 || loss.Expendable != loss.WritesContinue) {
-				return r.failure(Exposed, claimID{}, "pins depend on %s, and need not with the peers %v: %s", zone, r.zoneSizes(), must(json.Marshal(loss)))
+			if pins := *loss.UnreadablePins; pins > excused[zone] || loss.Expendable != (loss.WritesContinue && pins == 0) {
+				return r.failure(Exposed, claimID{}, "%d pins depend on %s, and at most %d need to with the peers %v: %s",
+					pins, zone, excused[zone], r.zoneSizes(), must(json.Marshal(loss)))
 			}
 		}
 		// One voter in each of three zones survives any. Of two zones, only one can have a majority.
 		if essential > max(3-len(said), 0) {
 			return r.failure(Exposed, claimID{}, "writes depend on %d zones with the peers %v: %s", essential, r.zoneSizes(), must(json.Marshal(said)))
 		}
-		if spreads && len(r.claims) > 0 {
+		if r.exists(func(id claimID, _ claim) bool { return !r.confinedPins()[id.pin()] }) {
 			r.result.Reached[checkPrefix+"best layout"]++
 		}
 		return nil
@@ -55,16 +56,66 @@ func (r *run) awaitBestLayout() (said map[string]api.ZoneLoss) {
 	return said
 }
 
-// contentCanSpread reports whether every pin that the cluster may have can be placed so that it survives any zone.
-func (r *run) contentCanSpread() bool {
-	return r.allStored() && !r.exists(func(id claimID, c claim) bool {
-		forms := r.formsOf(func(other claimID, _ claim) bool { return other.item == id.item })
-		if forms.codes() == 0 {
-			return c.survives == 0
-		}
+// pinID identifies a pin of the cluster: that of an item, or of a peer's MFS tree.
+type pinID struct{ item, tree string }
+
+func (id claimID) pin() pinID {
+	if id.is(byFiles) {
+		return pinID{tree: id.key}
+	}
+	return pinID{item: id.item}
+}
+
+// confinedPins returns the pins that may have no placement which survives every zone.
+func (r *run) confinedPins() map[pinID]bool {
+	confined := map[pinID]bool{}
+	for id, c := range r.claims {
+		forms := r.formsOf(func(other claimID, _ claim) bool { return other.pin() == id.pin() })
 		changes := len(forms.names()) > 1 || c.needs > defaultCopies // to a code that no claim names; see mayHaveForm
-		return c.survives == 0 || changes || !r.codeFitsZones(api.Erasure(forms.names()[0]))
+		if c.mayLackBlocks() || c.survives == 0 || forms.codes() != 0 && (changes || !r.codeFitsZones(api.Erasure(forms.names()[0]))) {
+			confined[id.pin()] = true
+		}
+	}
+	return confined
+}
+
+// excusedPins returns how many pins may depend on each zone. Health does not name them, so a confined pin counts
+// only where its status allows. Elsewhere it would hide another pin.
+func (r *run) excusedPins(statusOf func(pinID) api.GlobalPinInfo) map[string]uint64 {
+	excused := map[string]uint64{}
+	for pin := range r.confinedPins() {
+		info := statusOf(pin)
+		for zone := range r.zoneSizes() {
+			if r.mayDependOn(zone, info) {
+				excused[zone]++
+			}
+		}
+	}
+	return excused
+}
+
+// statusOfPin returns an empty status for a tree, whose CID the model does not know.
+func (r *run) statusOfPin(pin pinID) api.GlobalPinInfo {
+	if pin.item == "" {
+		return api.GlobalPinInfo{}
+	}
+	return ask(r, func(ctx context.Context) (api.GlobalPinInfo, error) {
+		return r.admin(api.AllNamespaces).Status(ctx, r.pool[pin.item].cid(), false)
 	})
+}
+
+// mayDependOn reports whether a zone may have the only complete copies of a pin. A status does not say where shards are.
+func (r *run) mayDependOn(zone string, info api.GlobalPinInfo) bool {
+	if info.Sharding != nil || len(info.Allocations) == 0 {
+		return true
+	}
+	zones := map[string]bool{}
+	for _, p := range r.live {
+		if holder := info.PeerMap[p.ID.String()]; holder.Status == api.StatusPinned && holder.UnprovenSince == nil {
+			zones[r.Zone(p.Number)] = true
+		}
+	}
+	return len(zones) == 1 && zones[zone]
 }
 
 // codeFitsZones reports whether a stripe can have a peer for each shard, and no more shards than its parity in a zone.

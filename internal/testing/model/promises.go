@@ -336,9 +336,12 @@ func (m *promises) survives(n int, zone bool) bool {
 
 // allStored reports whether the cluster can complete every pin that it may have.
 func (m *promises) allStored() bool {
-	return !m.exists(func(_ claimID, c claim) bool {
-		return c.source == nowhere || c.deepened || c.doubt && c.source != complete
-	})
+	return !m.exists(func(_ claimID, c claim) bool { return c.mayLackBlocks() })
+}
+
+// mayLackBlocks reports whether the cluster may be unable to complete the pin of a claim.
+func (c claim) mayLackBlocks() bool {
+	return c.source == nowhere || c.deepened || c.doubt && c.source != complete
 }
 
 // markDenied records a deny rule. Removals that are still to come skip the trash, so an entry that a pin has
