@@ -40,6 +40,14 @@ func (p scrubbedPacks) Uses() uint64 {
 	return 0
 }
 
+// Overflows returns 0 while the node is closed.
+func (p scrubbedPacks) Overflows() uint64 {
+	if o := p.ops.current(); o != nil {
+		return o.corrupt.Overflows()
+	}
+	return 0
+}
+
 // pinScrub is the check of one pin by the full scrub.
 type pinScrub struct {
 	node     *openNode

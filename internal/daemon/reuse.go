@@ -14,12 +14,18 @@ import (
 
 // reuseServer tells adds which blocks this peer has.
 func (d *Daemon) reuseServer() reuse.Server {
-	return reuse.Server{Node: d.node, Hashed: d.hasher.Confirm, Pinned: func(c cid.Cid) bool {
+	return reuse.Server{Node: d.node, Hashed: d.hasher.Confirm, Repair: d.repairCopy, Pinned: func(c cid.Cid) bool {
 		for info, err := range d.tracker.StatusAll(api.StatusQuery{Cids: []api.Cid{api.NewCid(c)}}) {
 			return err == nil && info.Status == api.StatusPinned && info.Form == ""
 		}
 		return false
 	}}
+}
+
+// repairCopy has the tracker check or retry a pin now, while the blocks of an add are stored. By itself it may find
+// the damage only in a scrub.
+func (d *Daemon) repairCopy(c cid.Cid) {
+	_, _ = d.tracker.Recover(c) // an add that needs the copy asks again
 }
 
 // reusePeers lets this peer's adds ask any member which blocks it has.

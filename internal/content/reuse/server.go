@@ -37,6 +37,8 @@ type Server struct {
 	Pinned func(cid.Cid) bool
 	// Hashed implements Confirm.
 	Hashed func(context.Context, PinRevision) (bool, error)
+	// Repair, if set, gets each root whose verification finds blocks missing. This peer may have no such pin.
+	Repair func(cid.Cid)
 }
 
 // PinRevision identifies one state of a pin.
@@ -95,6 +97,9 @@ func (s Server) Survey(ctx context.Context, survey Survey) iter.Seq2[Finding, er
 			}
 			return nil
 		})
+		if survey.Verify && len(found.Missing) > 0 && s.Repair != nil {
+			s.Repair(survey.Root.Cid)
+		}
 		if wanted {
 			yield(found, err)
 		}

@@ -15,6 +15,8 @@ type Packs interface {
 	EndRound(context.Context)
 	// Uses returns a counter of the block reads and writes that are not the full scrub's.
 	Uses() uint64
+	// Overflows returns a counter of the corrupt blocks that were found while the node's list of them was full.
+	Overflows() uint64
 }
 
 // Pass holds the arguments of Packs.Verify. Its functions may be called concurrently.

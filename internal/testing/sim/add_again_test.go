@@ -8,12 +8,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/manifest"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/stripe"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
@@ -88,6 +92,80 @@ func TestAddOverUnnoticedCorruption(t *testing.T) {
 			}
 		}
 	}
+}
+
+// inTwoShardCopies asks for an add that needs every shard of an existing 2+1 stripe, and writes no parity.
+var inTwoShardCopies = api.PinOptions{Shard: true, ReplicationFactorMin: 2, ReplicationFactorMax: 2}
+
+// addStripe adds the file as one 2+1 stripe, and returns a parity block with its holder.
+func (d addedDAG) addStripe() (*Peer, cid.Cid) {
+	d.add(api.DefaultNamespace, api.PinOptions{Erasure: "2+1"})
+	time.Sleep(5 * time.Second)
+	_, shards := d.stored()
+	shard, _, err := d.pinset().Get(shards[0].Stripe.Shards[2].Cid)
+	d.must(err)
+	holder := d.ByID(shard.Allocations[0])
+	head, err := stripe.DecodeHead(d.readFrom(holder, shard.Cid.Cid))
+	d.must(err)
+	parity, err := manifest.Decode(d.readFrom(holder, head.Manifests[2]))
+	d.must(err)
+	return holder, cid.NewCidV1(cid.Raw, parity.Blocks[0].Hash)
+}
+
+// readFrom has another peer read a block of p. It returns nil if that fails.
+func (c *Cluster) readFrom(p *Peer, id cid.Cid) []byte {
+	for block, err := range c.others(p)[0].proc.Load().daemon.ReadMembers()(c.t.Context(), []cid.Cid{id}) {
+		if err == nil {
+			return block.RawData()
+		}
+	}
+	return nil
+}
+
+// INV-PINNED: nothing repairs unpinned blocks, so they keep the node's list of corrupt blocks full and unchanged.
+func TestCorruptionBeyondAFullList(t *testing.T) {
+	for _, finder := range []string{"add", "read"} {
+		t.Run(finder, func(t *testing.T) {
+			o := embedded(3, 0)
+			simulate(t, o, func(c *Cluster) {
+				d := c.newAddedDAG()
+				root, garbage := c.addFile(c.Leader(), o.Limits.LostBlocks, replicas(3, 3))
+				movedDAG{Cluster: c, root: root}.unpinRoot()
+				holder, parity := d.addStripe()
+				for _, id := range garbage {
+					for _, p := range c.Peers() {
+						p.Rot(id)
+					}
+					c.readFrom(holder, id)
+				}
+				time.Sleep(10 * time.Second) // for the quick scrub
+				if !holder.Rot(parity) {
+					c.t.Fatal("the parity is in no pack")
+				}
+				began := time.Now()
+				if finder == "add" {
+					d.add(api.DefaultNamespace, inTwoShardCopies)
+				} else {
+					c.readFrom(holder, parity)
+					time.Sleep(4 * time.Second)
+				}
+				if took := time.Since(began); !holder.HasIntact(parity) || took > 5*time.Second { // later, a storage proof may find it
+					c.t.Errorf("the parity is not repaired in time: intact is %t after %s", holder.HasIntact(parity), took)
+				}
+			})
+		})
+	}
+}
+
+// INV-COPIES: the node does not report an absent block as damage.
+func TestAddOverUnnoticedLossOfParity(t *testing.T) {
+	simulate(t, three, func(c *Cluster) {
+		d := c.newAddedDAG()
+		holder, parity := d.addStripe()
+		holder.Disk.Lose(parity)
+		d.add(api.DefaultNamespace, inTwoShardCopies)
+		d.wantCopies(2)
+	})
 }
 
 // INV-COPIES: repair would wait for the dead holder.

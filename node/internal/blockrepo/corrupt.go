@@ -61,8 +61,9 @@ type CorruptBlocks struct {
 
 	count atomic.Int64 // all blocks, including the unlisted ones; changed under mu
 
-	verified atomic.Uint64 // blocks read and verified
-	found    atomic.Uint64 // blocks found corrupt
+	verified  atomic.Uint64 // blocks read and verified
+	found     atomic.Uint64 // blocks found corrupt
+	overflows atomic.Uint64 // see Overflows
 
 	// recordsMu is held while a record is written or deleted, to keep disk and memory consistent.
 	// Readers take only mu, which is held briefly and is locked after recordsMu.
@@ -231,6 +232,8 @@ func (d *CorruptBlocks) record(ctx context.Context, block ds.Key, why string) (i
 		// A block whose record could not be written stays in memory, even beyond the limit.
 		if err = d.store.Put(ctx, recordKey(block), []byte(why)); err != nil || !d.unlistIfFull(block) {
 			d.logger.Error("corrupt block on disk; treating it as missing until it is fetched again", "key", block, "why", why)
+		} else if why != reasonLost { // a missing pack has its own search
+			d.overflows.Add(1)
 		}
 		signal(d.changed)
 	}
@@ -298,6 +301,9 @@ func (d *CorruptBlocks) SetOnline(online func() bool) { d.online.Store(&online) 
 func (d *CorruptBlocks) Counts() (verified, found uint64, now int) {
 	return d.verified.Load(), d.found.Load(), int(d.count.Load())
 }
+
+// Overflows returns how many blocks were found corrupt while the list was full.
+func (d *CorruptBlocks) Overflows() uint64 { return d.overflows.Load() }
 
 // markRepaired drops the records of blocks that were rewritten or removed.
 func (d *CorruptBlocks) markRepaired(ctx context.Context, blocks ...ds.Key) error {

@@ -41,6 +41,8 @@ func newPackedPeer(bytes uint64) *packedPeer {
 
 func (*packedPeer) EndRound(context.Context) {}
 
+func (*packedPeer) Overflows() uint64 { return 0 }
+
 func (p *packedPeer) Uses() uint64 {
 	if p.used.Load() {
 		p.uses.Add(1)

@@ -18,6 +18,7 @@ func (s *Scrubber) runQuickScrubs(ctx context.Context) error {
 	defer timer.Stop()
 	var searched []cid.Cid // corrupt blocks at the last quick scrub
 	var at time.Time       // when that scrub ended
+	var covered uint64     // overflows before it began
 	for {
 		select {
 		case <-s.fullRequested: // a full scrub was requested
@@ -34,23 +35,35 @@ func (s *Scrubber) runQuickScrubs(ctx context.Context) error {
 			return nil
 		}
 		timer.Reset(corruptPollInterval)
-		corrupt := s.node.Damaged()
+		corrupt, overflows := s.node.Damaged(), s.overflows()
 		// A block that is still corrupt after a quick scrub is either unpinned or unavailable. Do not
-		// rescan for it: a later fetch of a pin that needs it detects it.
-		if len(corrupt) == 0 || time.Since(at) < rescanInterval && isSubset(corrupt, searched) || !backoff.Sleep(ctx, repairGrace) {
+		// rescan for it: a later fetch of a pin that needs it detects it. Such blocks may fill the list,
+		// which then does not show new ones.
+		sameList := time.Since(at) < rescanInterval && isSubset(corrupt, searched)
+		if len(corrupt) == 0 || sameList && overflows == covered || !backoff.Sleep(ctx, repairGrace) {
 			continue
 		}
 		speed := &throttle{blocks: corruptBlockRate, bytes: corruptByteRate}
 		err := s.eachPinWhileCorrupt(ctx, func(pin Pinned) error {
+			if sameList && s.holes.givenUp(pin.Key) { // each repair would start another scrub
+				return nil
+			}
 			_, err := s.checkWithRetry(ctx, pin.Key, 0, speed.wait)
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		searched, at = corrupt, time.Now()
+		searched, at, covered = corrupt, time.Now(), overflows
 		timer.Reset(corruptPollInterval)
 	}
+}
+
+func (s *Scrubber) overflows() uint64 {
+	if s.link.Packs == nil {
+		return 0
+	}
+	return s.link.Packs.Overflows()
 }
 
 func isSubset(some, others []cid.Cid) bool {
