@@ -46,12 +46,28 @@ func TestOnlyTheBuilderDelaysGC(t *testing.T) {
 	pin := api.Pin{Allocations: []peer.ID{self(), other()}, Sharding: &api.Sharding{State: api.ShardsBuilding}}
 	for reason, stalled := range map[api.PinReason]bool{api.ReasonNoProviders: true, api.ReasonDiskFull: true, api.ReasonInternal: false} {
 		info := api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{
-			self().String():  {Status: api.StatusPinError, Reason: reason, AttemptCount: 1, Timestamp: time.Now(), NextAttempt: new(time.Now())},
+			self().String():  {Status: api.StatusPinError, Reason: reason, AttemptCount: unplacedAttempts, Timestamp: time.Now(), NextAttempt: new(time.Now())},
 			other().String(): {Status: api.StatusPinning},
 		}}
 		var e entry
 		if (&stallChecker{allUp: time.Hour}).update(&e, pin, copies.In(info)); e.stalled != stalled {
 			t.Errorf("%s: stalled is %v: %s", reason, e.stalled, e.why)
+		}
+	}
+}
+
+// One peer that is full for a moment must not cost a build the unpinned blocks on all peers (INV-LINKED).
+func TestBuildOutlastsABriefLackOfSpace(t *testing.T) {
+	pin := api.Pin{Allocations: []peer.ID{self()}, Sharding: &api.Sharding{State: api.ShardsBuilding}}
+	for _, reason := range []api.PinReason{api.ReasonDiskFull, api.ReasonNotEnoughPeers} {
+		for attempts, stalled := range map[int]bool{1: false, 4: false, 5: true} {
+			info := api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{
+				self().String(): {Status: api.StatusPinError, Reason: reason, AttemptCount: attempts, NextAttempt: new(time.Now())},
+			}}
+			var e entry
+			if (&stallChecker{allUp: time.Hour}).update(&e, pin, copies.In(info)); e.stalled != stalled || e.failed {
+				t.Errorf("%s, %d attempts: stalled is %t, failed is %t", reason, attempts, e.stalled, e.failed)
+			}
 		}
 	}
 }

@@ -23,6 +23,8 @@ const (
 	// stallAttempts is the number of failures of any kind after which a pin counts as stalled. They
 	// take over three hours.
 	stallAttempts = 12
+	// unplacedAttempts is the same for a build that cannot place its shards. They take two to three minutes.
+	unplacedAttempts = 5
 	// queuedOnFull is how long a pin waits on a full disk before it counts as out of space.
 	queuedOnFull = 2 * time.Minute
 )
@@ -114,7 +116,10 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 			}
 		case builder != "" && holder.Peer != builder: // it only waits
 		case builder != "" && status.Reason.NoCapacity() && holder.State() == copies.Failed && j.allUp >= fairAttempt:
-			// Its shards may fit only after GC on other peers.
+			// Its shards may fit only after GC on other peers. That may remove blocks that it needs, so it first retries.
+			if status.AttemptCount < unplacedAttempts && status.NextAttempt != nil {
+				working, active = "waiting for space or peers for its shards on "+status.PeerName, true
+			}
 		case !j.stalledOn(view, status, e):
 			working = status.Status.String() + " on " + status.PeerName
 			active = active || status.Status != api.StatusPinError
