@@ -312,7 +312,7 @@ func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPin
 }
 
 // unprovenReturned challenges the returning holders that could take the place of a complete copy, and returns those
-// that fail. A removed holder keeps its copy until others have hashed theirs (INV-INTACT), but asks only the minimum.
+// that fail. A removed holder keeps its copy until others have hashed theirs (INV-INTACT), but needs only the minimum.
 func (e *excessSource) unprovenReturned(ctx context.Context, pin api.Pin, reports copies.Reports) []peer.ID {
 	holders, _, _ := e.surplus(pin)
 	complete := slices.DeleteFunc(holders, func(id peer.ID) bool { return !reports.Holder(id).Complete() })

@@ -3,6 +3,7 @@ package confirm
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -23,6 +24,9 @@ type Remote struct {
 
 // Minimum reports whether the minimum of a pin's holders, among the given peers, have hashed their copies. If not, some
 // may have begun to, so the caller asks again later.
+//
+// Before it reports true it has the other holders hash theirs too, so that a corrupt copy is repaired now and not by
+// the next scrub. Their answers do not count: a holder that is full or sick must not stall a drain.
 func (r Remote) Minimum(ctx context.Context, pin api.Pin, peers []peer.ID) bool {
 	holders := slices.DeleteFunc(slices.Sorted(slices.Values(peers)), func(id peer.ID) bool { return !pin.AllocatedTo(id) })
 	needed := pin.Needed()
@@ -31,7 +35,15 @@ func (r Remote) Minimum(ctx context.Context, pin api.Pin, peers []peer.ID) bool 
 			needed--
 		}
 	}
-	return needed == 0
+	if needed > 0 {
+		return false
+	}
+	var asking sync.WaitGroup
+	for _, holder := range holders {
+		asking.Go(func() { r.confirms(ctx, holder, pin) })
+	}
+	asking.Wait()
+	return true
 }
 
 // confirms asks one holder. One of an earlier release counts by its status.

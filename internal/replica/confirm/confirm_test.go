@@ -117,12 +117,13 @@ func TestMinimum(t *testing.T) {
 		answers string // of the holders: yes, no, error, down, and an old release that has pinned it or is fetching it
 		minimum int
 		want    bool
-		asked   int
+		asked   int32
 	}{
-		{"yyy", 2, true, 2}, {"nyy", 2, true, 3}, {"yne", 2, false, 3}, {"ny", 2, false, 1},
+		{"yyy", 2, true, 3}, {"nyy", 2, true, 3}, {"yne", 2, false, 3}, {"ny", 2, false, 1},
 		{"py", 2, true, 2}, {"nf", 1, false, 2}, {"yd", 2, false, 0}, {"dy", 1, true, 1}, {"y", 3, true, 1},
+		{"yned", 1, true, 3},
 	} {
-		pin, up, asked := api.Pin{PinOptions: api.PinOptions{ReplicationFactorMin: test.minimum}}, []peer.ID{"no holder"}, 0
+		pin, up, asked := api.Pin{PinOptions: api.PinOptions{ReplicationFactorMin: test.minimum}}, []peer.ID{"no holder"}, new(atomic.Int32)
 		for i, answer := range test.answers {
 			if pin.Allocations = append(pin.Allocations, peer.ID(strconv.Itoa(i))); answer != 'd' {
 				up = append(up, pin.Allocations[i])
@@ -132,7 +133,7 @@ func TestMinimum(t *testing.T) {
 		old := api.Errorf(api.CodeUnsupported, "no such method")
 		remote := Remote{
 			Confirm: func(_ context.Context, id peer.ID, _ reuse.PinRevision) (bool, error) {
-				asked++
+				asked.Add(1)
 				return answerOf(id) == 'y', map[byte]error{'e': api.ErrUnavailable, 'p': old, 'f': old}[answerOf(id)]
 			},
 			Status: func(_ context.Context, id peer.ID, _ api.Cid) (info api.PinInfo, _ error) {
@@ -143,8 +144,8 @@ func TestMinimum(t *testing.T) {
 			},
 		}
 		got := remote.Minimum(t.Context(), pin, up)
-		if got != test.want || asked != test.asked {
-			t.Errorf("%+v: %t after %d calls", test, got, asked)
+		if got != test.want || asked.Load() != test.asked {
+			t.Errorf("%+v: %t after %d calls", test, got, asked.Load())
 		}
 	}
 }
