@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -37,6 +38,15 @@ func startRegions(b *testing.B) *fixture.Deployment {
 	}
 	b.ReportMetric(0, "ns/op")
 	return d
+}
+
+// slowRate is 20 Mbit/s. With busy cores, the fixture cannot fill six faster links.
+const slowRate = 20e6 / 8
+
+func slowDownLinks(d *fixture.Deployment) {
+	for i, z := range d.Zones {
+		z.SetLink(d.Zones[(i+1)%len(d.Zones)], fixture.Link{Delay: regionLink.Delay, Rate: slowRate})
+	}
 }
 
 func votingPeers(ctx context.Context, peers []*fixture.Peer) []*fixture.Peer {
@@ -102,6 +112,7 @@ func BenchmarkRegionsFollower(b *testing.B) {
 		}
 	}
 	b.Run("disk-frozen", func(b *testing.B) { measure(b, (*fixture.Peer).FreezeDisk) })
+	b.Run("process-frozen", func(b *testing.B) { measure(b, func(p *fixture.Peer) { p.Signal(syscall.SIGSTOP) }) })
 	b.Run("packet-loss", func(b *testing.B) { measure(b, func(p *fixture.Peer) { p.Lose(0.2) }) })
 }
 
@@ -127,16 +138,14 @@ func watchSick(b *testing.B, peers []*fixture.Peer, length time.Duration) map[pe
 	return sick
 }
 
-// BenchmarkRegionsOutage cuts off a zone without the leader for 15 s. It holds about 80 MiB, and at 20 Mbit/s their repair
-// is unfinished when it returns. The zone is back when each of its peers is ready, and up for the leader.
+// BenchmarkRegionsOutage cuts off a zone without the leader for 15 s. It holds about 200 MiB, and at 20 Mbit/s their repair
+// is far from finished when it returns. The zone is back when each of its peers is ready, and up for the leader.
 // The benchmark counts the transfers that start in the following 20 s, and the traffic between zones.
 func BenchmarkRegionsOutage(b *testing.B) {
 	const started = api.StatusPinning | api.StatusPinned
 	d := startRegions(b)
-	storeFiles(b, d, 120, 1<<20)
-	for i, z := range d.Zones {
-		z.SetLink(d.Zones[(i+1)%len(d.Zones)], fixture.Link{Delay: regionLink.Delay, Rate: 20e6 / 8})
-	}
+	storeFiles(b, d, 600, 512<<10)
+	slowDownLinks(d)
 	leader, counted, copies := d.Leader(), d.BytesBetweenZones(), map[string]bool{}
 	z := peersExcept(d, leader.Zone.Peers()...)[0].Zone
 	report := func(phase string, transfers int) {
@@ -219,6 +228,7 @@ func newCopies(b *testing.B, peers []*fixture.Peer, status api.TrackerStatus, kn
 func BenchmarkRegionsSaturated(b *testing.B) {
 	length, d := busyLength(b, time.Minute), startRegions(b)
 	read, term, counted := readLoad(b, d), latestTerm(b, d), d.BytesBetweenZones()
+	slowDownLinks(d)
 	ctx, cancel := context.WithTimeout(b.Context(), length)
 	var load sync.WaitGroup
 	defer load.Wait()
@@ -227,7 +237,7 @@ func BenchmarkRegionsSaturated(b *testing.B) {
 		busy := d.Peers[0].Command(ctx, "bash", "-c", fmt.Sprintf("while ((SECONDS <= %.0f)); do :; done", length.Seconds()))
 		load.Go(func() { _ = busy.Run() }) // it is killed
 	}
-	capacity := float64(len(d.Zones)*(len(d.Zones)-1)) * regionLink.Rate * length.Seconds()
+	capacity := float64(len(d.Zones)*(len(d.Zones)-1)) * slowRate * length.Seconds()
 	for _, from := range d.Peers {
 		for _, to := range d.Zones {
 			if from.Zone != to {
