@@ -88,12 +88,15 @@ func (c *testCluster) pinnedOn(p, via *testPeer, id string) {
 		if got := status.PeerMap[p.id.String()]; got.Status != api.StatusPinned {
 			return fmt.Errorf("it is %s (%s)", got.Status, got.Error)
 		}
-		if _, err := p.refs(ctx, id); err != nil && !errors.Is(err, context.DeadlineExceeded) && strings.Contains(err.Error(), "not") {
-			c.t.Fatalf("%s says that %s has pinned %s, which is not so: %v", via.name, p.name, id, err)
-		} else if err != nil {
+		_, err = p.refs(ctx, id)
+		// The tracker of a starting peer fetches and reports pins before its proxy serves.
+		if err == nil || errors.Is(err, context.DeadlineExceeded) || strings.Contains(err.Error(), "this peer is starting") {
 			return err
 		}
-		return nil
+		if strings.Contains(err.Error(), "not") {
+			c.t.Fatalf("%s says that %s has pinned %s, which is not so: %v", via.name, p.name, id, err)
+		}
+		return err
 	})
 }
 
