@@ -79,6 +79,15 @@ func TestManyMembersShareAnAddress(t *testing.T) {
 	}
 }
 
+// takeLeadership retries, because Raft gives a transfer only one election timeout.
+func takeLeadership(t *testing.T, p *fixture.Peer) {
+	t.Helper()
+	eventually(t, time.Minute, p.Name+" leads", func(ctx context.Context) error {
+		_, err := p.Try(ctx, "cluster-ctl", "peers", "transfer-leadership", p.ID.String())
+		return err
+	})
+}
+
 // Only the first peer can be dialed, at the address that it announces for the cluster swarm.
 func TestMembersBehindDifferentNATs(t *testing.T) {
 	t.Parallel()
@@ -92,7 +101,7 @@ func TestMembersBehindDifferentNATs(t *testing.T) {
 	for _, p := range d.Peers {
 		awaitNodeLinks(t, 30*time.Second, p, `"Peer"`, 2)
 	}
-	home.Run("cluster-ctl", "peers", "transfer-leadership", home.ID.String())
+	takeLeadership(t, home)
 	storeAndRead(office, home)
 	storeAndRead(home, office)
 	eventually(t, 30*time.Second, "health says that writes depend on the relay", func(ctx context.Context) error {
@@ -118,7 +127,7 @@ func TestLostRelayIsReplaced(t *testing.T) {
 	d.NewPeer("second").Join()
 	d.NewPeer("third").Join()
 	d.WaitHealthy()
-	home.Run("cluster-ctl", "peers", "transfer-leadership", home.ID.String())
+	takeLeadership(t, home)
 	d.Peers[0].CutOff()
 	began := time.Now()
 	eventually(t, 25*time.Second, "the two behind NAT reach each other", func(ctx context.Context) error { // the old connection lasts over 30 s

@@ -43,9 +43,13 @@ func (d dashboardTest) serveCustomers() {
 		return as(append(append([]string{"add", "-Q", "--wait"}, flags...), filepath.Join(dir, file))...)
 	}
 	report := add(alice, "Annual Report.txt", "--replication", "2")
-	if health := admin("health", "check"); strings.Contains(health, "Fetching") {
-		d.t.Errorf("after add --wait:\n%s", health)
-	}
+	eventually(d.t, browserTimeout, "a healthy cluster", func(context.Context) error { // unknown until the zones are counted
+		health, _, err := d.cluster.peers[0].ctl(browserTimeout, "--basic-auth", "ann:correct-horse", "--force-http", "health", "check")
+		if strings.Contains(health, "Fetching") {
+			d.t.Fatalf("after add --wait:\n%s", health)
+		}
+		return err
+	})
 	if list := alice("pin", "ls"); !strings.HasPrefix(list, report+" |  | ") || !strings.Contains(list, "Metadata: no") {
 		d.t.Errorf("the file name changed the output of pin ls: %s", list)
 	}

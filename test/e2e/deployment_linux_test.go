@@ -37,17 +37,20 @@ func TestNginxConfiguration(t *testing.T) {
 	secret := d.Bob.Shell(`url=$(cluster-ctl upload-url create --max-size 1MiB)
 		curl -q -fsS -o /dev/null -d text "$CLUSTER_URL/upload/${url##*/}"; echo "${url##*/}"`)
 	d.Admin.Shell(`echo kept | ipfs files write --create /note; for _ in 1 2 3; do ipfs files read /note | grep kept; done`)
-	log := d.AccessLog()
-	if strings.Contains(log, secret) {
+	if strings.Contains(d.AccessLog(), secret) {
 		t.Error("the access log has the secret of an upload URL")
 	}
-	for _, p := range d.Peers {
-		for _, port := range []int{9094, 9095, 9097, 8080} {
-			if !strings.Contains(log, fmt.Sprintf(`"%s:%d" "200"`, p.IP, port)) {
-				t.Errorf("port %d of %s served no request", port, p.Name)
+	eventually(t, time.Minute, "every port of every peer serves", func(context.Context) error {
+		for _, p := range d.Peers {
+			for _, port := range []int{9094, 9095, 9097, 8080} {
+				if !strings.Contains(d.AccessLog(), fmt.Sprintf(`"%s:%d" "200"`, p.IP, port)) {
+					d.Alice.Shell(readAll) // nginx skips a peer that was unready during an election
+					return fmt.Errorf("port %d of %s served no request", port, p.Name)
+				}
 			}
 		}
-	}
+		return nil
+	})
 	d.Outside.Shell(`ipfs get -o site ` + root + `; diff -r site ../alice/site`)
 
 	lost := d.Peers[2]

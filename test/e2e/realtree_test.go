@@ -71,6 +71,13 @@ func TestRealTree(t *testing.T) {
 	}
 	step("read back from both copies")
 
+	eventually(t, time.Minute, "the killed peer is released", func(ctx context.Context) error { // or it would keep its copy
+		pin, err := holders[0].rest.Allocation(ctx, root)
+		if err == nil && pin.AllocatedTo(adder.id) {
+			err = fmt.Errorf("the pin is on %v", pin.Allocations)
+		}
+		return err
+	})
 	adder.startReady()
 	c.waitHealthy()
 	waitStatus(t, adder, root, api.StatusRemote)

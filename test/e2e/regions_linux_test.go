@@ -75,6 +75,7 @@ func threeRegions(t testing.TB) fixture.Options {
 func awaitExpendable(t testing.TB, d *fixture.Deployment) {
 	t.Helper()
 	since := time.Now()
+	addThroughEach(t, d.Peers[:1], int(since.Unix())) // an unchanged cluster is counted only every five minutes
 	eventually(t, 3*time.Minute, "each zone is expendable", func(ctx context.Context) error {
 		verdict, err := d.Peers[0].REST.CheckHealth(ctx)
 		if err == nil && (len(verdict.Zones) != len(d.Zones) ||
@@ -100,7 +101,7 @@ func dropCaches(t *testing.T, d *fixture.Deployment) {
 	}
 }
 
-func addThroughEach(t *testing.T, peers []*fixture.Peer, firstNumber int) {
+func addThroughEach(t testing.TB, peers []*fixture.Peer, firstNumber int) {
 	t.Helper()
 	for i, p := range peers {
 		eventually(t, time.Minute, "an add through "+p.Name, func(ctx context.Context) error {

@@ -269,7 +269,10 @@ func TestTracesWithAnOlderPeer(t *testing.T) {
 	s.send("DELETE", newer.ports.rest, "/pins/"+block, nil, "")
 	s.expect("DELETE /pins/{cid}@newer > Cluster.Unpin@newer")
 
-	newer.mustCtl(time.Minute, "peers", "transfer-leadership", newer.id.String())
+	eventually(t, time.Minute, "the newer peer leads", func(context.Context) error {
+		_, _, err := newer.ctl(time.Minute, "peers", "transfer-leadership", newer.id.String())
+		return err
+	})
 	if leader := c.leader(); leader != newer {
 		t.Fatalf("%s is the leader", leader.name)
 	}
