@@ -134,6 +134,10 @@ func (l *leaderLoop) TransferLeadership(ctx context.Context, id peer.ID) error {
 	if !slices.Contains(l.members.Members(), api.RaftMember{ID: id, Voter: true}) {
 		return api.Errorf(api.CodeConflict, "%s is not a voter; promote it first with 'cluster-ctl peers promote'", id)
 	}
+	if !l.members.pacer.prepareTransfer(ctx, serverID(id), l.members.answerTimeout) {
+		return api.Errorf(api.CodeConflict, "%s does not answer the leader; "+
+			"check its health with 'cluster-ctl peers ls' and retry, or choose another peer", id)
+	}
 	limited, cancel := context.WithTimeout(ctx, l.transferLimit)
 	defer cancel()
 	err := l.handle.change(limited, func(r *raft.Raft) raft.Future {

@@ -55,7 +55,8 @@ type lane struct {
 	demanded  time.Time     // due is ignored until then
 	suspended time.Time     // nothing is held until then
 	changed   chan struct{} // closed by wake; nil without waiters
-	responded chan struct{} // closed by releaseFailure; likewise
+	responded chan struct{} // closed by releaseFailure; nil unless a request has failed since the last response
+	offered   bool          // a transfer of the leadership to it has begun
 }
 
 func (l *lane) wake() {

@@ -19,8 +19,16 @@ type meteredLinks struct {
 	// unpaced hides that learners accept pacing, as if they were of an earlier release.
 	unpaced atomic.Bool
 
-	mu   sync.Mutex
-	sent map[raft.ServerID]int
+	mu     sync.Mutex
+	sent   map[raft.ServerID]int
+	stalls map[raft.ServerID]time.Duration
+}
+
+// stall adds a delay to the requests to one peer.
+func (m *meteredLinks) stall(to *testPeer, delay time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.stalls = map[raft.ServerID]time.Duration{serverID(to.id): delay}
 }
 
 // take returns the number of requests to a peer since the last call.
@@ -40,8 +48,9 @@ func (t meteredTransport) AppendEntries(id raft.ServerID, target raft.ServerAddr
 	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	t.links.mu.Lock()
 	t.links.sent[id]++
+	stall := t.links.stalls[id]
 	t.links.mu.Unlock()
-	<-time.After(t.links.delay)
+	<-time.After(t.links.delay + stall)
 	err := t.InmemTransport.AppendEntries(id, target, args, resp)
 	if resp.Success && t.links.unpaced.Load() {
 		resp.NoRetryBackoff = false

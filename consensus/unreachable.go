@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"io"
 	"slices"
 	"time"
@@ -25,9 +26,9 @@ func (p *pacer) holdFailure(id raft.ServerID, term uint64, limit time.Duration) 
 	if l.responded == nil {
 		l.responded = make(chan struct{})
 	}
-	responded := l.responded
+	responded, offered := l.responded, l.offered
 	p.mu.Unlock()
-	for began := time.Now(); time.Since(began) < limit && p.replicatesTo(id, term); {
+	for began := time.Now(); !offered && time.Since(began) < limit && p.replicatesTo(id, term); {
 		select {
 		case <-time.After(removalCheck):
 		case <-responded:
@@ -36,6 +37,27 @@ func (p *pacer) holdFailure(id raft.ServerID, term uint64, limit time.Duration) 
 			return
 		}
 	}
+}
+
+// prepareTransfer waits up to limit for a follower whose last request has failed, and reports whether it responds.
+// Its failures are then no longer held in this term: Raft refuses all writes until the goroutine that
+// holdFailure blocks has taken up the transfer.
+func (p *pacer) prepareTransfer(ctx context.Context, id raft.ServerID, limit time.Duration) bool {
+	p.mu.Lock()
+	responded := p.lane(id).responded
+	p.mu.Unlock()
+	if responded != nil {
+		p.wait(time.Now().Add(limit), responded, ctx.Done())
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	l := p.lane(id)
+	if responded != nil && l.responded == responded {
+		return false
+	}
+	l.offered = true
+	l.releaseFailure()
+	return true
 }
 
 func (p *pacer) replicatesTo(id raft.ServerID, term uint64) bool {
