@@ -53,12 +53,17 @@ type Verdict struct {
 
 // Judge returns a verdict for each of the peers. It is pure.
 func Judge(peers []Evidence, now time.Time) []Verdict {
-	links := linksOf(peers)
+	links, lossy := linksOf(peers), map[peer.ID]bool{}
+	for i := range peers {
+		if sick := peers[i].Last.Sick; sick != nil && sick.Cause == api.CauseSickLinks {
+			lossy[peers[i].Peer] = true
+		}
+	}
 	out := make([]Verdict, len(peers))
 	for i := range peers {
 		p := &peers[i]
 		last := p.Last.Sick
-		switch cause, detail := diagnose(p, peers, links, now); {
+		switch cause, detail := diagnose(p, peers, links, lossy, now); {
 		case cause == "" && last == nil:
 		case last == nil:
 			out[i] = Verdict{&api.Sickness{Cause: cause, Detail: detail, Since: now}, now}
@@ -74,7 +79,7 @@ func Judge(peers []Evidence, now time.Time) []Verdict {
 }
 
 // diagnose returns what is wrong with p now, or "".
-func diagnose(p *Evidence, peers []Evidence, links map[link]int, now time.Time) (cause api.AlertCause, detail string) {
+func diagnose(p *Evidence, peers []Evidence, links map[link]int, lossy map[peer.ID]bool, now time.Time) (cause api.AlertCause, detail string) {
 	weight := 1
 	if p.Last.Sick != nil {
 		weight = 2
@@ -82,7 +87,7 @@ func diagnose(p *Evidence, peers []Evidence, links map[link]int, now time.Time) 
 	if cause, detail = diagnoseDisk(p, peers, weight, now); cause != "" {
 		return cause, detail
 	}
-	if percent := excessLoss(p.Peer, links, weight); percent > 0 {
+	if percent := excessLoss(p.Peer, links, lossy, weight); percent > 0 {
 		return api.CauseSickLinks, fmt.Sprintf("its connections to other peers lose packets (%d%% when this began)", percent)
 	}
 	lag := func(other *Evidence) (time.Duration, bool) { return other.Stuck, !other.Leads }
@@ -145,13 +150,13 @@ func linksOf(peers []Evidence) map[link]int {
 }
 
 // excessLoss returns the median loss of a peer's links if the peer is to blame for it, and otherwise 0. One
-// link does not show which end is at fault.
-func excessLoss(id peer.ID, links map[link]int, weight int) int {
+// link does not show which end is at fault. The links of peers that are known to be lossy excuse no other.
+func excessLoss(id peer.ID, links map[link]int, lossy map[peer.ID]bool, weight int) int {
 	var own, others []int
 	for l, percent := range links {
 		if l[0] == id || l[1] == id {
 			own = append(own, percent)
-		} else {
+		} else if !lossy[l[0]] && !lossy[l[1]] {
 			others = append(others, percent)
 		}
 	}

@@ -68,6 +68,8 @@ func sickOf(peers []Evidence) (text string) {
 func TestJudge(t *testing.T) {
 	spinning := waiting(8, 0, 0)
 	spinning[1].Vitals.DiskSlowest = 2 * time.Second
+	second := losing(4, func(from, _ int) bool { return from < 2 })
+	second[0].Last = Verdict{&api.Sickness{Cause: api.CauseSickLinks}, someTime}
 	for what, c := range map[string]struct {
 		peers []Evidence
 		want  string
@@ -89,6 +91,7 @@ func TestJudge(t *testing.T) {
 		"outgoing loss":             {losing(3, func(from, _ int) bool { return from == 1 }), "b:links "},
 		"incoming loss":             {losing(9, func(_, to int) bool { return to == 1 }), "b:links "},
 		"two lossy peers":           {losing(5, func(from, _ int) bool { return from < 2 }), "a:links b:links "},
+		"a second lossy peer":       {second, "a:links b:links "},
 		"one lossy link":            {losing(3, func(from, to int) bool { return from+to == 1 }), ""},
 		"loss everywhere":           {losing(5, func(int, int) bool { return true }), ""},
 		"loss between all zones":    {losing(9, func(from, to int) bool { return from/3 != to/3 }), ""},
