@@ -54,6 +54,15 @@ func (t *sickTransport) AppendEntries(id raft.ServerID, target raft.ServerAddres
 	return t.closableTransport.AppendEntries(id, target, args, resp)
 }
 
+// InstallSnapshot sends a snapshot, whose receiver is not judged for its lag meanwhile.
+func (t *sickTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
+	args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	if follower, err := t.log.handle.peerIDs.decode(id); err == nil {
+		defer t.log.health.SendSnapshot(follower)()
+	}
+	return t.closableTransport.InstallSnapshot(id, target, args, resp, data)
+}
+
 // TimeoutNow completes a transfer, unless this peer has resigned since. Its receiver would depose the next leader.
 func (t *sickTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress,
 	args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {

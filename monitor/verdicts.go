@@ -29,6 +29,8 @@ func (m *Monitor) trackProgress(s *peerStatus, report *api.PeerReport, now time.
 	behind := own != nil && report.Applied < own.view.Report.Applied && (report.Replica == nil || !report.Replica.Resyncing)
 	if !behind || s.unreported || s.view.State != api.PeerUp || report.Applied != last.Applied || report.Process != last.Process {
 		s.progressed = now
+	} else if m.deps.Health.SendsSnapshot(report.Peer) { // the pauses between failed transfers still add up
+		s.progressed = s.progressed.Add(now.Sub(s.lastReport))
 	}
 	if !s.unreported && distance(report.RepoBytes, last.RepoBytes) >= sickness.BusyBytes {
 		s.busy = now

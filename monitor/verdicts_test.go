@@ -67,6 +67,21 @@ func TestVerdictsOverTime(t *testing.T) {
 	})
 }
 
+func TestFollowerThatReceivesASnapshotIsNotSick(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := runJudge(t, func(context.Context) api.PeerReport { return api.PeerReport{Applied: 9} })
+		reports := []api.PeerReport{{Peer: "b", Applied: 9}, {Peer: "c", Applied: 1}}
+		done := m.deps.Health.SendSnapshot("c")
+		if got := verdictAfter(t, m, 300, "c", reports...); got != "up" {
+			t.Errorf("during the transfer: %s", got)
+		}
+		done()
+		if got := verdictAfter(t, m, 35, "c", reports...); got != "up lag" {
+			t.Errorf("after it has failed: %s", got)
+		}
+	})
+}
+
 func TestReportsGoOnWhileAComponentWaitsForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()

@@ -47,10 +47,13 @@ type Local struct {
 	slowestAt time.Time
 	read      uint64            // the last argument of NoteReads
 	slow      map[string]series // by directory
+	snapshots map[peer.ID]int   // transfers in progress, by receiver
 }
 
 // NewLocal returns the Local of a healthy peer.
-func NewLocal() *Local { return &Local{Peers: new(Table), slow: map[string]series{}} }
+func NewLocal() *Local {
+	return &Local{Peers: new(Table), slow: map[string]series{}, snapshots: map[peer.ID]int{}}
+}
 
 // series is a run of slow writes with no fast one in between.
 type series struct {
@@ -97,6 +100,27 @@ func (l *Local) TimeWrite(dir string) (done func()) {
 			l.slowest, l.slowestAt = took, now
 		}
 	}
+}
+
+// SendSnapshot records that a follower is receiving a snapshot, until done is called.
+func (l *Local) SendSnapshot(to peer.ID) (done func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.snapshots[to]++
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.snapshots[to]--; l.snapshots[to] == 0 {
+			delete(l.snapshots, to)
+		}
+	}
+}
+
+// SendsSnapshot reports whether a follower is receiving a snapshot, and so cannot apply entries.
+func (l *Local) SendsSnapshot(to peer.ID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.snapshots[to] > 0
 }
 
 // NoteReads takes the total bytes that the process has read from disks, every few seconds. Writes that
