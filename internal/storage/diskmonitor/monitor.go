@@ -55,7 +55,8 @@ type Monitor struct {
 	noInodes   func(path string) bool
 	write      func(dir string) error
 	probe      func(dir string) error // the write that is timed
-	read       func() uint64          // see bytesRead; nil in simulation
+	device     func(dir string) (vfs.DeviceID, error)
+	read       func() uint64 // see bytesRead; nil in simulation
 	health     *sickness.Local
 	reserve    *reserve.Reserve // on the disk of dir; may be nil
 	alerts     atomic.Pointer[[]api.Condition]
@@ -84,6 +85,7 @@ func New(c config.Config, dir string, n Node, r *reserve.Reserve, health *sickne
 		noInodes:   reserve.OutOfInodes,
 		write:      func(dir string) error { return reserve.RetryIfFull(r.Release, func() error { return tryWrite(dir) }) },
 		probe:      touch,
+		device:     deviceOf,
 		read:       bytesRead,
 		health:     health,
 		reserve:    r,
