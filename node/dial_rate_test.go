@@ -24,7 +24,8 @@ func TestOnlyMembersPassTheLimitsPerAddress(t *testing.T) {
 	}
 	peers.setMembers(members)
 	for _, dir := range []network.Direction{network.DirInbound, network.DirOutbound} {
-		for addr, limit := range map[string]int{"/ip4/192.0.2.1/tcp/%d": 8, "/ip6/2001:db8::%d/udp/4001/quic-v1": 16} {
+		for addr, limit := range map[string]int{"/ip4/192.0.2.1/tcp/%d": 8, "/ip6/2001:db8::%d/udp/4001/quic-v1": 16,
+			"/ip4/198.51.100.7/tcp/%d": len(others)} { // allowlisted, so only the rate applies
 			resources := hostOf(t, peers).Network().ResourceManager()
 			admitted := func(nodes []peer.AddrInfo) (n int) {
 				for i, node := range nodes {
@@ -52,7 +53,7 @@ func hostOf(t *testing.T, peers *peerManager) host.Host {
 	if err := errors.Join(keyErr, idErr, err, store.AddPrivKey(id, key)); err != nil {
 		t.Fatal(err)
 	}
-	h, err := peers.buildHost(id, store, libp2p.NoListenAddrs, libp2p.DefaultResourceManager)
+	h, err := peers.hostOption([]string{"/ip4/198.51.100.0/ipcidr/24", "not an address"})(id, store, libp2p.NoListenAddrs, libp2p.DefaultResourceManager)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -45,20 +45,22 @@ func errNotAdmitted(id peer.ID) error {
 		"it connects only to the cluster's nodes and to those in ipfs.admit", id)
 }
 
-// buildHost builds Kubo's libp2p host with the connection gater, meshOption and a stream muxer that
-// tolerates busy peers.
-func (p *peerManager) buildHost(id peer.ID, ps peerstore.Peerstore, options ...libp2p.Option) (host.Host, error) {
-	options = append(options, func(c *libp2p.Config) error {
-		c.Muxers = []upgrader.StreamMuxer{{ID: muxer.ID, Muxer: muxer.New()}}
-		return nil
-	}, p.meshOption, swarm.TimelessCertificates)
-	if p.config.membersOnly() {
+// hostOption builds Kubo's libp2p host with the connection gater, meshOption and a stream muxer that
+// tolerates busy peers. allowlist is Swarm.ResourceMgr.Allowlist.
+func (p *peerManager) hostOption(allowlist []string) kubop2p.HostOption {
+	return func(id peer.ID, ps peerstore.Peerstore, options ...libp2p.Option) (host.Host, error) {
 		options = append(options, func(c *libp2p.Config) error {
-			c.ConnectionGater = &connGater{ConnectionGater: c.ConnectionGater, admits: p.admits}
-			return nil
-		})
+			c.Muxers = []upgrader.StreamMuxer{{ID: muxer.ID, Muxer: muxer.New()}}
+			return p.meshOption(c, allowlist)
+		}, swarm.TimelessCertificates)
+		if p.config.membersOnly() {
+			options = append(options, func(c *libp2p.Config) error {
+				c.ConnectionGater = &connGater{ConnectionGater: c.ConnectionGater, admits: p.admits}
+				return nil
+			})
+		}
+		return kubop2p.DefaultHostOption(id, ps, options...)
 	}
-	return kubop2p.DefaultHostOption(id, ps, options...)
 }
 
 // connGater allows a connection only if both admits and Kubo's gater do.

@@ -315,8 +315,8 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	extended := extendedRepo{Repo: repo, names: names, provide: n.config.Provide, denied: n.config.Denied,
 		serves: n.denylistFilter(), members: n.membersOf(repo.store), relay: n.relay, seams: n.seams, cycle: n.reprovideCycle(repo.store)}
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
-		Online: n.seams == nil, Permanent: true, Repo: extended, Routing: names.Option(n.routing(repo.config)), Host: n.peers.buildHost,
-		ShutdownTimeout: n.config.ShutdownTimeout,
+		Online: n.seams == nil, Permanent: true, Repo: extended, Routing: names.Option(n.routing(repo.config)),
+		Host: n.peers.hostOption(repo.config.Swarm.ResourceMgr.Allowlist), ShutdownTimeout: n.config.ShutdownTimeout,
 	})
 	if err != nil {
 		cancel()

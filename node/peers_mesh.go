@@ -31,11 +31,11 @@ func (p *peerManager) isMember(id peer.ID) bool {
 	return member
 }
 
-// meshOption is the libp2p option that prepares Kubo's host for a mesh.Mesh. Non-members keep Kubo's
-// limits per address.
-func (p *peerManager) meshOption(c *libp2p.Config) error {
+// meshOption prepares Kubo's host for a mesh.Mesh. Non-members keep Kubo's
+// limits per address, and its Swarm.ResourceMgr.Allowlist.
+func (p *peerManager) meshOption(c *libp2p.Config, allowlist []string) error {
 	if _, off := c.ResourceManager.(*network.NullResourceManager); !off {
-		c.ResourceManager = mesh.Limits{Member: p.isMember, PerIPv4: 8, PerIPv6: 16,
+		c.ResourceManager = mesh.Limits{Member: p.isMember, PerIPv4: 8, PerIPv6: 16, Allowlist: allowlist,
 			Rate: rate.Limit{RPS: 0.2, Burst: 16}, SiteRate: rate.Limit{RPS: 0.5, Burst: 80}}.Apply(c.ResourceManager)
 	}
 	kubo := c.AddrsFactory // replaces all addresses with Config.Announce, if that is set

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -30,12 +31,15 @@ type Limits struct {
 	PerIPv4, PerIPv6 int              // open connections
 	Rate, SiteRate   libp2prate.Limit // new connections; SiteRate is per IPv6 /48
 	InboundOnly      bool
+	// Allowlist has the entries of libp2p's allowlist. As there, a network without a peer ID may exceed PerIPv4 and PerIPv6.
+	Allowlist []string
 }
 
 // Apply returns inner with l in place of its own limits per address. Those cannot exempt members,
 // because libp2p applies them before it knows the peer.
 func (l Limits) Apply(inner network.ResourceManager) network.ResourceManager {
 	return &limiter{ResourceManager: inner, limits: l, unlimited: multiaddr.StringCast("/ip4/127.255.255.254"),
+		allowed: networksOf(l.Allowlist),
 		counted: map[netip.Prefix][]*connScope{}, members: map[peer.ID][]netip.Prefix{}, allowances: map[netip.Prefix]*allowance{},
 		rate: libp2prate.SubnetLimiter{
 			IPv4SubnetLimits: []libp2prate.SubnetLimit{{PrefixLength: 32, Limit: l.Rate}},
@@ -44,11 +48,29 @@ func (l Limits) Apply(inner network.ResourceManager) network.ResourceManager {
 		}}
 }
 
+// networksOf returns the networks of an allowlist. Kubo has logged the entries that it cannot parse.
+func networksOf(allowlist []string) (networks []netip.Prefix) {
+	for _, entry := range allowlist {
+		addr, err := multiaddr.NewMultiaddr(entry)
+		if err != nil || slices.ContainsFunc(addr, func(c multiaddr.Component) bool { return c.Code() == multiaddr.P_P2P }) {
+			continue
+		}
+		ip := ipOf(addr)
+		bits := ip.BitLen()
+		if mask, err := addr.ValueForProtocol(multiaddr.P_IPCIDR); err == nil {
+			bits, _ = strconv.Atoi(mask) // the multiaddr is valid
+		}
+		networks = append(networks, netip.PrefixFrom(ip, bits))
+	}
+	return networks
+}
+
 type limiter struct {
 	network.ResourceManager
 	limits    Limits
 	unlimited multiaddr.Multiaddr // on loopback, which libp2p exempts from its limits per address
 	rate      libp2prate.SubnetLimiter
+	allowed   []netip.Prefix
 
 	mu         sync.Mutex
 	counted    map[netip.Prefix][]*connScope // the connections that count against limits, by site
@@ -68,6 +90,7 @@ type connScope struct {
 	limiter      *limiter
 	source, site netip.Prefix
 	exempt       bool // even if the peer is not a member
+	allowed      bool // only the rate applies
 
 	// Guarded by limiter.mu.
 	peer      peer.ID
@@ -82,6 +105,7 @@ func (l *limiter) OpenConnection(dir network.Direction, usesFD bool, remote mult
 		return l.ResourceManager.OpenConnection(dir, usesFD, remote)
 	}
 	s := &connScope{limiter: l, exempt: dir == network.DirOutbound && l.limits.InboundOnly}
+	s.allowed = slices.ContainsFunc(l.allowed, func(network netip.Prefix) bool { return network.Contains(ip) })
 	s.source, _ = ip.Prefix(min(sourceBits, ip.BitLen())) // zero without an IP address
 	s.site, _ = ip.Prefix(min(siteBits, ip.BitLen()))
 	var err error
@@ -138,7 +162,7 @@ func (l *limiter) count(s *connScope) error {
 			open++
 		}
 	}
-	if s.source.IsValid() && (open >= limit || len(l.counted[s.site]) >= sourcesPerSite*limit) {
+	if s.source.IsValid() && !s.allowed && (open >= limit || len(l.counted[s.site]) >= sourcesPerSite*limit) {
 		return fmt.Errorf("%w: too many connections with %s", network.ErrResourceLimitExceeded, s.source)
 	}
 	l.counted[s.site] = append(l.counted[s.site], s)
