@@ -61,7 +61,7 @@ func (d *source) Due() *mover.Work {
 		work.Done = func(failed int) { d.finishRound(holding, failed, 0) }
 		return work
 	}
-	now, start, settled := d.State.Applied(), time.Now(), true
+	now, settled := d.State.Applied(), true
 	shared := d.noEverywherePinSince(d.copiedAt)
 	if shared {
 		d.copiedAt = now
@@ -80,10 +80,12 @@ func (d *source) Due() *mover.Work {
 		}
 		return d.uncopied(ctx)
 	}
+	var scan time.Duration
+	relocate.TimeScan(work, &scan)
 	work.Done = func(failed int) {
 		if d.finishRound(ids, failed, now); failed == 0 {
 			d.copiedAt = now
-			d.nextRound = time.Now().Add(max(retainedInterval, 10*time.Since(start)))
+			d.nextRound = time.Now().Add(max(retainedInterval, 10*scan))
 		}
 	}
 	return work

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
@@ -34,21 +35,23 @@ type constraintSource struct {
 // Due returns the pins whose placement can be improved. No event signals that, so it scans the
 // pinset and then pauses for at least ten times as long as the scan took.
 func (s *constraintSource) Due() *mover.Work {
-	start := time.Now()
-	if s.State.Version() < constraintsVersion || start.Before(s.nextRound) || s.Peers.Paused() {
+	if s.State.Version() < constraintsVersion || time.Now().Before(s.nextRound) || s.Peers.Paused() {
 		return nil
 	}
 	if _, undecided := s.Pins.Look(nil); undecided { // some peers have not reported their tags yet
 		return nil
 	}
 	unmet := &violations{}
-	return &mover.Work{Why: "placement constraints", Stands: func() bool { return !s.Peers.Paused() },
+	var scan time.Duration
+	work := &mover.Work{Why: "placement constraints", Stands: func() bool { return !s.Peers.Paused() },
 		Move: s.move, AtOnce: maxParallel, Totals: &s.ConstraintTotals,
 		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] { return s.tasks(ctx, unmet) },
 		Done: func(int) {
 			s.violations.Store(unmet)
-			s.nextRound = time.Now().Add(max(constraintsInterval, 10*time.Since(start)))
+			s.nextRound = time.Now().Add(max(constraintsInterval, 10*scan))
 		}}
+	relocate.TimeScan(work, &scan)
+	return work
 }
 
 func (s *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Seq2[mover.Task, error] {

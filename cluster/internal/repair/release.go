@@ -44,32 +44,33 @@ func (s *releaseSource) Due() *mover.Work {
 	if applied != s.applied {
 		s.applied, s.changed = applied, now
 	}
-	var queued time.Duration
-	return &mover.Work{Why: "replaced peers", Stands: func() bool { return !s.lossesChanged(lost) },
+	var scan time.Duration
+	work := &mover.Work{Why: "replaced peers", Stands: func() bool { return !s.lossesChanged(lost) },
 		Move: s.release, AtOnce: excessParallel, Totals: &s.totals,
-		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] { return s.tasks(ctx, due, lost, &queued) },
+		Tasks: func(ctx context.Context) iter.Seq2[mover.Task, error] { return s.tasks(ctx, due, lost) },
 		Done: func(int) {
-			s.nextRound = time.Now().Add(max(relocate.RoundPause/2, releaseIdleFactor*(time.Since(now)-queued)))
+			s.nextRound = time.Now().Add(max(relocate.RoundPause/2, releaseIdleFactor*scan))
 			s.nextIdle = time.Now().Add(min(repairRetry, time.Since(s.changed)/idleFactor))
 		}}
+	relocate.TimeScan(work, &scan)
+	return work
 }
 
 // releaseIdleFactor is lower than idleFactor, because a repair appears unfinished until its release.
 const releaseIdleFactor = 4
 
-// tasks yields pins with the allocations that they should keep. It adds the time that they wait to queued.
-func (s *releaseSource) tasks(ctx context.Context, due []peer.ID, lost losses, queued *time.Duration) iter.Seq2[mover.Task, error] {
+// tasks yields pins with the allocations that they should keep.
+func (s *releaseSource) tasks(ctx context.Context, due []peer.ID, lost losses) iter.Seq2[mover.Task, error] {
 	return func(yield func(mover.Task, error) bool) {
 		var batch []api.Pin
 		flush := func() bool {
 			for i, info := range s.Relocator.Ask.Holdings(ctx, batch...) {
-				pin, start := batch[i], time.Now()
+				pin := batch[i]
 				unneeded := s.unneeded(pin, lost, copies.In(info))
 				pin.Allocations = relocate.Without(pin.Allocations, unneeded)
 				if len(unneeded) > 0 && !yield(mover.Task{Pin: pin, Live: pacing.ReleaseOnly}, nil) {
 					return false
 				}
-				*queued += time.Since(start)
 			}
 			batch = batch[:0]
 			return true

@@ -251,11 +251,11 @@ func (r *replicaSource) noteShort(short *shortage, pin api.Pin, why string) {
 // replace reallocates the pins of lost peers (INV-REPLICAS). Those that may return stay allocated until releaseSource
 // removes them. So do the others if the pin is complete on no live peer (INV-LAST).
 func (r *replicaSource) replace(due []peer.ID, lost losses) *mover.Work {
-	start := time.Now()
+	var scan time.Duration
 	work := r.work(lostPeers, lost, func(failed int) {
 		pause, left := repairRetry, r.State.Stats().Peers
 		if failed == 0 {
-			pause = max(pause, idleFactor*time.Since(start))
+			pause = max(pause, idleFactor*scan)
 		}
 		for _, id := range due {
 			done := lastRepair{loss: lost[id]}
@@ -272,6 +272,7 @@ func (r *replicaSource) replace(due []peer.ID, lost losses) *mover.Work {
 		live := lost.live(pin)
 		return live, lost.affects(pin, live, due)
 	}))
+	relocate.TimeScan(work, &scan)
 	return work
 }
 
