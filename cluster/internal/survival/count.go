@@ -117,10 +117,11 @@ func (c *scan) add(ctx context.Context, pin api.Pin, consider func(api.Pin) (all
 	if form.Coded() && !form.FirstOfStripe() {
 		return
 	}
-	var sources [][]int // the holders of the pin, or of each shard of its stripe
+	var parts []api.Pin // the pin, or the shards of its stripe
+	var sources [][]int // the holders of each
 	now := form.OfStripe(c.State, func(part api.Pin) bool {
 		complete, possible := c.holders(ctx, part)
-		sources = append(sources, complete)
+		parts, sources = append(parts, part), append(sources, complete)
 		return possible
 	})
 	decision, misplaced := c.Relocator.BetterSpread(pin, consider)
@@ -128,7 +129,7 @@ func (c *scan) add(ctx context.Context, pin api.Pin, consider func(api.Pin) (all
 	if !now.Readable() {
 		return
 	}
-	avoidable := misplaced
+	exposed := false
 	for z, zone := range c.members.zones {
 		left := 0
 		for _, holders := range sources {
@@ -142,11 +143,19 @@ func (c *scan) add(ctx context.Context, pin api.Pin, consider func(api.Pin) (all
 			return // no read needs this shard
 		}
 		c.unreadable[z].add(root)
-		if avoidable {
+		if !exposed && (misplaced || form.Coded() && anyMisplaced(parts, consider)) {
 			c.avoidable.add(root)
-			avoidable = false
 		}
+		exposed = true
 	}
+}
+
+// anyMisplaced reports whether a shard of a stripe is moving to a better peer, or will.
+func anyMisplaced(shards []api.Pin, consider func(api.Pin) (allocator.Decision, error)) bool {
+	return slices.ContainsFunc(shards, func(shard api.Pin) bool {
+		decision, err := consider(shard) // repair reports the error
+		return err == nil && len(decision.Misplaced) > 0
+	})
 }
 
 // allocated returns the members to which a pin is allocated.

@@ -100,7 +100,7 @@ func (s *Survey) Conditions() (out []api.Condition) {
 	if last := s.last.Load(); last != nil && last.avoidable.pins > 0 {
 		pins := last.avoidable
 		out = append(out, alerts.Raise(api.Condition{Name: api.AlertSpread, Subject: "pins", Count: pins.pins, Cids: api.NewCidList(pins.first),
-			Detail: fmt.Sprintf("pins whose complete copies are all in one zone, although another could hold one: %d. First: %s", pins.pins, pins.first),
+			Detail: fmt.Sprintf("pins that the loss of one zone would make unreadable, although they can be spread better: %d. First: %s", pins.pins, pins.first),
 			Remedy: "Copies move automatically, except during maintenance; 'cluster-ctl repair status' shows the progress."})...)
 	}
 	return out

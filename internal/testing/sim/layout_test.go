@@ -153,6 +153,25 @@ func TestCopiesSpreadOverANewZone(t *testing.T) {
 	})
 }
 
+func TestStripesAreAnAlertWhileTheySpread(t *testing.T) {
+	slow.Test(t)
+	simulateSites(t, "aaabc", 3, func(s sites) {
+		stripedDAG{s.newMovedDAG()}.warningOf("pin", askFor("2+1"))
+		time.Sleep(2 * time.Minute)
+		s.awaitAlerts()
+		s.Join()
+		s.Join()
+		s.slowWrites(time.Minute)
+		time.Sleep(2 * time.Minute) // the root has moved
+		if got := s.get("/health/check"); !strings.Contains(got, `"name":"spread"`) || !strings.Contains(got, "Copies are moving") {
+			t.Errorf("the verdict is %s", got)
+		}
+		s.slowWrites(0)
+		s.awaitLosses("a:yes,0 b:yes,0 c:yes,0")
+		s.awaitAlerts()
+	})
+}
+
 func TestZoneLossCountsEachFormOnce(t *testing.T) {
 	slow.Test(t)
 	for name, test := range map[string]struct {
