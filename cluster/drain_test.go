@@ -22,6 +22,7 @@ import (
 type fetchWorld struct {
 	*world
 	takes time.Duration
+	size  uint64 // of every pin
 
 	mu          sync.Mutex
 	since       map[peer.ID]map[string]time.Time // when a peer's status for an allocated pin was first queried
@@ -31,7 +32,7 @@ type fetchWorld struct {
 // newFetchWorld returns a cluster of n peers at the newest command version.
 func newFetchWorld(t *testing.T, n int, takes time.Duration, change func(*Config)) *fetchWorld {
 	t.Helper()
-	f := &fetchWorld{world: newWorld(t, n, change), takes: takes, since: map[peer.ID]map[string]time.Time{}, unfetchable: map[string]bool{}}
+	f := &fetchWorld{world: newWorld(t, n, change), takes: takes, size: 1000, since: map[peer.ID]map[string]time.Time{}, unfetchable: map[string]bool{}}
 	for i := range n {
 		id := testPeer(i)
 		tracker := f.tracker
@@ -73,7 +74,7 @@ func (f *fetchWorld) statusOf(id peer.ID, c api.Cid) (api.PinInfoShort, bool) {
 	case f.unfetchable[c.KeyString()]:
 		return api.PinInfoShort{Status: api.StatusPinError, Error: "not found"}, true
 	case time.Since(begun) >= f.takes:
-		return api.PinInfoShort{Status: api.StatusPinned, Bytes: 1000}, true
+		return api.PinInfoShort{Status: api.StatusPinned, Bytes: f.size}, true
 	}
 	return api.PinInfoShort{Status: api.StatusPinning}, true
 }

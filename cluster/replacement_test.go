@@ -10,20 +10,27 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // replacingWorld has a peer for each letter of zones. Pin 0 is on peers 0 and 1, of which 1 is down and is being
 // replaced, which takes a minute.
 func replacingWorld(t *testing.T, zones string, change func(*Config)) (_ *fetchWorld, stop func()) {
 	f := newFetchWorld(t, len(zones), time.Minute, change)
-	for i, zone := range zones {
-		f.change(i, func(view *api.PeerView) { view.Report.Tags = map[string]string{"zone": string(zone)} })
-	}
+	f.setZones(zones)
 	f.have(0, factors(2, 2), 0, 1)
 	f.down(1)
 	stop = f.lead()
 	time.Sleep(5 * time.Second)
 	return f, stop
+}
+
+func (f *fetchWorld) setZones(zones string) {
+	for i, zone := range zones {
+		f.change(i, func(view *api.PeerView) {
+			view.Report.Tags, view.Report.Version, view.Report.Wall = map[string]string{"zone": string(zone)}, "test", time.Now()
+		})
+	}
 }
 
 // repairRounds runs the round that replaces lost holders, and the one that releases them.
@@ -126,4 +133,36 @@ func TestDeclinedReplacementIsReplaced(t *testing.T) {
 		}
 		f.wantHoldersAfter(0, 0, 1, 3)
 	})
+}
+
+func TestCancelledReplacementDelaysNoRepair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, stop := replacingWorld(t, "abc", func(c *Config) { c.RepairBytes = 1 }) // the pin has 1,000 bytes
+		defer stop()
+		f.setState(1, api.PeerUp)
+		f.wantHoldersAfter(2*time.Second, 0, 1)
+		f.down(1)
+		f.wantHoldersAfter(5*time.Second, 0, 1, 2)
+	})
+}
+
+// A rebalance takes any extra holder of an overfull peer's pin for its own move.
+func TestRebalanceKeepsTheSpreadOfAReturningHolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, stop := replacingWorld(t, "aba", nil)
+		defer stop()
+		f.rebalanceFrom(1)
+		f.setState(1, api.PeerUp)
+		for range 120 {
+			if time.Sleep(time.Second); !f.get(testCid(0)).AllocatedTo(testPeer(1)) {
+				t.Fatal("the only copy in zone b was released")
+			}
+		}
+		f.wantHoldersAfter(0, 0, 1)
+	})
+}
+
+// rebalanceFrom starts a rebalance that empties one peer.
+func (f *fetchWorld) rebalanceFrom(i int) {
+	f.propose(state.SetRebalanceCommand{Rebalance: api.RebalanceOrder{Since: time.Now(), Shares: []api.Share{{Peer: testPeer(i)}}}}.Encode())
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,6 +28,42 @@ func TestSpreadSkipsAPeerThatDeclined(t *testing.T) {
 		after := moves()
 		if time.Sleep(time.Hour); !before || after || !moves() {
 			t.Errorf("it moves before the decline: %t, after it: %t, an hour later: %t", before, after, moves())
+		}
+	})
+}
+
+func TestRebalanceDoesNotHideAvoidableExposure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFetchWorld(t, 3, time.Minute, nil)
+		f.have(0, factors(2, 2), 0, 1)
+		f.setZones("aab")
+		f.rebalanceFrom(0)
+		f.maintain(api.MaintenanceRequest{Begin: true}) // nothing moves
+		defer f.lead()()
+		time.Sleep(time.Minute)
+		if raised := f.cluster.duties.Conditions(); !slices.ContainsFunc(raised, func(c api.Condition) bool { return c.Name == api.AlertSpread }) {
+			t.Errorf("the alerts are %+v", raised)
+		}
+	})
+}
+
+// The former holder has the blocks, so the default pace of such moves would delay them for nothing.
+func TestLargeCopiesReturnAtOnceAfterAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFetchWorld(t, 3, time.Second, nil)
+		f.size = 100 << 30
+		f.setZones("aab")
+		for i := range 3 {
+			f.change(i, func(view *api.PeerView) { view.Report.FreeBytes = 1 << 50 })
+			f.have(i, factors(2, 2), 0, 2)
+		}
+		f.down(2)
+		defer f.lead()()
+		f.wantHoldersAfter(time.Minute, 0, 1)
+		f.setState(2, api.PeerUp)
+		time.Sleep(time.Minute)
+		if held := f.held(3)[testPeer(2)]; held != 3 {
+			t.Errorf("%d of 3 pins are back in zone b", held)
 		}
 	})
 }

@@ -246,7 +246,8 @@ func (c *Duties) move(ctx context.Context) {
 func (c *Duties) Mover() *mover.Mover {
 	replicas, release, unproven, excess := c.repair.Sources()
 	constraints, defaults := c.policy.Sources()
-	return mover.New(mover.Budget{Limits: c.cfg.Limits, Busy: c.deps.Busy}, c.deps.Logger,
+	control := pacing.Control{Limits: c.cfg.Limits, Refunds: &c.repair.Relocator.Refunds}
+	return mover.New(mover.Budget{Control: control, Busy: c.deps.Busy}, c.deps.Logger,
 		named{replicas, "repair"}, named{unproven, "repair-unproven"}, named{c.drain.Source(), "drain"}, named{excess, "excess-copies"},
 		named{constraints, "constraints"}, named{defaults, "policy"}, named{c.rebalance.Source(), "rebalance"},
 		named{c.policy.SpreadSource(c.survey.Misplaced), "spread"}, named{release, "repair-release"})

@@ -52,7 +52,7 @@ func TestNewLimitsApplyToWaitingTasks(t *testing.T) {
 			source, limits := slowCommits(500), new(changingLimits)
 			limits.Store(&test.from)
 			ctx, cancel := context.WithCancel(t.Context())
-			go testMover(Budget{Limits: limits}, source).Round(ctx)
+			go testMover(Budget{Control: pacing.Control{Limits: limits}}, source).Round(ctx)
 			time.Sleep(3010 * time.Millisecond)
 			before := source.count()
 			limits.Store(&test.to)

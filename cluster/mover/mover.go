@@ -30,8 +30,9 @@ type Mover struct {
 
 // New returns a Mover. It starts nothing.
 func New(budget Budget, logger *slog.Logger, sources ...Source) *Mover {
-	limits := pacing.Or(budget.Limits, pacing.Limits{Pins: budget.Pins, Bytes: budget.Bytes})
-	return &Mover{sources: sources, queue: newQueue(limits, budget.Busy), releases: newQueue(releaseLimits{limits}, budget.Busy), logger: logger}
+	limits := pacing.Or(budget.Control.Limits, pacing.Limits{Pins: budget.Pins, Bytes: budget.Bytes})
+	return &Mover{sources: sources, queue: newQueue(limits, budget.Control.Refunds, budget.Busy),
+		releases: newQueue(releaseLimits{limits}, nil, budget.Busy), logger: logger}
 }
 
 // Run polls the sources and runs their work until ctx is cancelled. A source with a String method is

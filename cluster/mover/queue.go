@@ -20,8 +20,8 @@ type Budget struct {
 	// Busy reports a high load of user writes. While it lasts, pins move at an eighth of the rate,
 	// except those below their minimum.
 	Busy func() bool
-	// Limits, if set, replaces Pins and Bytes with values that can change.
-	Limits pacing.Source
+	// Control can replace Pins and Bytes with values that change, and refund the bytes of cancelled moves.
+	Control pacing.Control
 }
 
 // busySlowdown divides the rate of non-urgent moves while users write heavily. A drained pin costs
@@ -38,9 +38,10 @@ const limitsInterval = 100 * time.Millisecond
 // has at most its most urgent task waiting. Pins below their minimum (urgent pins) are delayed only
 // by the bytes of other urgent pins.
 type queue struct {
-	limits pacing.Source
-	busy   func() bool
-	wake   chan struct{} // signals a new waiter or a refund
+	limits  pacing.Source
+	refunds *pacing.Refunds // may be nil
+	busy    func() bool
+	wake    chan struct{} // signals a new waiter or a refund
 
 	mu      sync.Mutex
 	pins    *rate.Limiter
@@ -56,8 +57,9 @@ type waiter struct {
 	admitted chan struct{} // closed when the task may start
 }
 
-func newQueue(limits pacing.Source, busy func() bool) *queue {
-	return &queue{limits: limits, busy: busy, pins: rate.NewLimiter(rate.Limit(limits.Current().Pins), burst), wake: make(chan struct{}, 1)}
+func newQueue(limits pacing.Source, refunds *pacing.Refunds, busy func() bool) *queue {
+	return &queue{limits: limits, refunds: refunds, busy: busy,
+		pins: rate.NewLimiter(rate.Limit(limits.Current().Pins), burst), wake: make(chan struct{}, 1)}
 }
 
 // releaseLimits are the limits of tasks that only remove holders. They protect the log, and not the network.
@@ -117,6 +119,7 @@ func (q *queue) admitNext() (delay time.Duration, waiting bool) {
 	defer q.mu.Unlock()
 	q.pins.SetLimitAt(now, rate.Limit(limits.Pins))
 	q.bytes.update(limits.Bytes)
+	q.bytes.add(-float64(q.refunds.Take()), true)
 	first, urgent := -1, false
 	for i, t := range q.waiting {
 		if urgent = urgent || t.urgent; q.bytes.delay(t.urgent) == 0 && (first < 0 || t.live < q.waiting[first].live) {

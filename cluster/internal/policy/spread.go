@@ -76,12 +76,13 @@ func (s *spreadSource) tasks(ctx context.Context) iter.Seq2[mover.Task, error] {
 	}
 }
 
-// plan returns the better placement of a pin, unless it is left to repair, a drain or constraintSource, or a holder
-// is in maintenance.
+// plan returns the better placement of a pin, unless it is left to repair, a drain, a rebalance or constraintSource,
+// or a holder is in maintenance.
 func (s *spreadSource) plan(pin api.Pin, consider func(api.Pin) (allocator.Decision, error)) (_ allocator.Decision, due bool) {
 	decision, better := s.Relocator.BetterSpread(pin, consider)
 	resting := func(id peer.ID) bool { return !s.Peers.Rests(id).Until.IsZero() }
-	return decision, better && len(pin.SpreadBy) == 0 && s.holdersStay(pin) && !slices.ContainsFunc(pin.Allocations, resting)
+	return decision, better && len(pin.SpreadBy) == 0 && s.holdersStay(pin) && !s.Relocator.Rebalancing(pin) &&
+		!slices.ContainsFunc(pin.Allocations, resting)
 }
 
 func (s *spreadSource) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
@@ -97,12 +98,24 @@ func (s *spreadSource) move(ctx context.Context, task mover.Task, spend func(uin
 		if decision, due = s.plan(task.Pin, s.Pins.Consider()); !due { // now with its size
 			return agreement.ErrNothingToDo
 		}
-		if !s.pace(ctx, uint64(len(decision.Added))*layout.Of(task.Pin).Stored(reports.Bytes)) {
+		if added := s.withoutFormerHolders(task.Pin, decision.Added); len(added) > 0 &&
+			!s.pace(ctx, uint64(len(added))*layout.Of(task.Pin).Stored(reports.Bytes)) {
 			return ctx.Err()
 		}
 	}
 	return s.Relocator.HandOver(ctx, func() (api.Pin, []peer.ID, error) { return s.addHolders(ctx, task.Pin.Cid, spend) },
 		func(info api.GlobalPinInfo) { s.Relocator.Account(nil, task.Pin, info, spend) })
+}
+
+// withoutFormerHolders leaves out the peers that an outage has taken the pin from. They have its blocks until their
+// next GC, and otherwise fetch no more than the repair did.
+func (s *spreadSource) withoutFormerHolders(pin api.Pin, ids []peer.ID) []peer.ID {
+	for _, former := range s.State.Former(pin.Cid.Cid) {
+		if former.Reason == "" {
+			ids = relocate.Without(ids, []peer.ID{former.Peer})
+		}
+	}
+	return ids
 }
 
 // pace waits until a move of some bytes may start, and returns false if ctx ends first.

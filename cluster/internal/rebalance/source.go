@@ -187,7 +187,7 @@ func (src *source) finish(order api.RebalanceOrder, why string) {
 }
 
 // addHolder allocates a pin to an emptier peer, unless that was done earlier. It returns the pin
-// and the overfull holder to release.
+// and the holders to release.
 func (src *source) addHolder(ctx context.Context, order api.RebalanceOrder, balance *lockedBalance,
 	task mover.Task, spend func(uint64)) (api.Pin, []peer.ID, error) {
 	var current api.Pin
@@ -218,7 +218,24 @@ func (src *source) addHolder(ctx context.Context, order api.RebalanceOrder, bala
 	case !errors.Is(err, agreement.ErrNothingToDo) || !current.Cid.Defined():
 		return api.Pin{}, nil, err
 	}
-	return current, []peer.ID{from}, nil
+	leaving, err := src.toRelease(current, from)
+	return current, leaving, err
+}
+
+// toRelease returns the overfull holder, unless the pin would then be spread worse. That happens if its extra holder
+// is a replacement from an outage, which is then released instead.
+func (src *source) toRelease(pin api.Pin, overfull peer.ID) ([]peer.ID, error) {
+	if slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool {
+		view, known := src.Peers.View(id)
+		return !known || view.State.Lost()
+	}) {
+		return nil, agreement.ErrNothingToDo // repair has the pin
+	}
+	kept, err := src.Relocator.BestSpread(src.Peers, pin, append(relocate.Without(pin.Allocations, []peer.ID{overfull}), overfull))
+	if err != nil || slices.Contains(kept, overfull) {
+		return relocate.Without(pin.Allocations, kept), err
+	}
+	return []peer.ID{overfull}, nil
 }
 
 // lockedBalance is an allocator.Balance that is safe for concurrent use.

@@ -37,6 +37,7 @@ type Relocator struct {
 	NoteSize func(watch.Update) // remembers the size of a pin for placement
 	Wall     func() time.Time
 	Limits   pacing.Source
+	Refunds  pacing.Refunds
 }
 
 // LimitsBytes reports whether the mover limits bytes per second, and so needs a pin's size before the move.

@@ -244,7 +244,7 @@ func (e *excessSource) surplus(pin api.Pin) (holders []peer.ID, spare int, away 
 	if e.underChallenge(pin) { // it is not known yet which replicas are good
 		return nil, 0, true
 	}
-	if _, gives := e.State.Rebalance().Gives(pin.Cid, pin.Allocations); gives { // a rebalance is moving it
+	if e.Relocator.Rebalancing(pin) {
 		return nil, 0, false
 	}
 	candidates, _ := e.Pins.Look(nil)
@@ -279,6 +279,7 @@ func (e *excessSource) trim(ctx context.Context, task mover.Task, _ func(uint64)
 // drop removes a pin's excess holders, given their statuses. It does nothing if the pin has changed since.
 func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) error {
 	unproven := e.unprovenReturned(ctx, pin, copies.In(info))
+	var drop []peer.ID
 	_, err := e.Relocator.Update(ctx, pin.Cid, func(_ context.Context, current api.Pin, _ bool) (agreement.Command, error) {
 		holders, spare, away := e.surplus(current)
 		if current.Revision != pin.Revision && (spare > 0 || away) {
@@ -298,7 +299,9 @@ func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPin
 		for _, id := range unproven {
 			ranks[id] = failingCopy
 		}
-		drop, err := chooseExcess(holders, spare, ranks, func(ranked []peer.ID) ([]peer.ID, error) { return e.bestSpread(current, ranked) })
+		drop, err = chooseExcess(holders, spare, ranks, func(ranked []peer.ID) ([]peer.ID, error) {
+			return e.Relocator.BestSpread(e.Peers, current, ranked)
+		})
 		if len(drop) < spare {
 			e.recheck(current)
 		}
@@ -308,7 +311,25 @@ func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPin
 		current.Allocations = relocate.Without(current.Allocations, drop)
 		return e.Relocator.PinCommand(current, current.Revision), nil
 	})
+	if _, returned := e.absences(); err == nil && slices.ContainsFunc(returned, pin.AllocatedTo) {
+		e.Relocator.Refunds.Add(unfetched(pin, copies.In(info), drop))
+	}
 	return err
+}
+
+// unfetched returns the bytes of cancelled replacements that were charged to the byte limit and not transferred.
+func unfetched(pin api.Pin, reports copies.Reports, cancelled []peer.ID) (bytes uint64) {
+	form := layout.Of(pin)
+	size, known := form.FetchSize()
+	if !known {
+		size = form.Stored(reports.Bytes)
+	}
+	for _, id := range cancelled {
+		if holder := reports.Holder(id); !holder.Finished() {
+			bytes += (size - min(size, holder.Bytes)) * form.RebuildFactor()
+		}
+	}
+	return bytes
 }
 
 // unprovenReturned challenges the returning holders that could take the place of a complete copy, and returns those

@@ -2,16 +2,13 @@ package repair
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
-	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 )
 
 // copyRank orders the holders of a pin, from the first to keep to the first to remove.
@@ -62,27 +59,6 @@ func chooseExcess(holders []peer.ID, spare int, ranks map[peer.ID]copyRank, best
 		drop = slices.DeleteFunc(drop, func(id peer.ID) bool { return ranks[id] == completeCopy })
 	}
 	return drop, nil
-}
-
-// bestSpread has the allocator place a pin as if the ranked holders were the only peers with space. Their order
-// decides among those that meet the constraints and the spread equally well.
-func (r *Repairer) bestSpread(pin api.Pin, ranked []peer.ID) ([]peer.ID, error) {
-	request := allocator.Request{Cid: pin.Cid.Cid, Min: pin.ReplicationFactorMax, Max: pin.ReplicationFactorMax,
-		Affinity: ranked, Require: pin.Require, Avoid: pin.Avoid, SpreadBy: pin.SpreadBy}
-	for _, holders := range siblings.Holders(r.State, pin) {
-		// A sibling counts where its oldest live holder is, because its replacement may be cancelled too.
-		if i := slices.IndexFunc(holders, func(id peer.ID) bool { return !r.isDown(id) && !r.Peers.Draining(id) }); i >= 0 {
-			request.Siblings = append(request.Siblings, holders[i:i+1])
-		}
-	}
-	var candidates []allocator.Candidate
-	for i, id := range slices.Concat(ranked, slices.Concat(request.Siblings...)) {
-		view, _ := r.Peers.View(id)
-		candidates = append(candidates, allocator.Candidate{ID: id, Tags: view.Report.Tags, Silent: view.Report.Version == "",
-			Live: true, Usable: i < len(ranked), Free: math.MaxInt64})
-	}
-	decision, err := allocator.NewPeers(candidates, r.Relocator.SpreadBy).Place(request)
-	return decision.Allocations, err
 }
 
 // isDown reports whether a peer is down or removed, whatever its grace period.

@@ -3,6 +3,7 @@ package pacing
 import (
 	"cmp"
 	"math"
+	"sync/atomic"
 	"time"
 )
 
@@ -45,4 +46,25 @@ func Or(source Source, fixed Limits) Source {
 		return fixed
 	}
 	return source
+}
+
+// Refunds collects the bytes that moves were charged for and did not transfer, until the mover takes them. It is
+// safe for concurrent use.
+type Refunds struct{ bytes atomic.Uint64 }
+
+// Add records a refund.
+func (r *Refunds) Add(bytes uint64) { r.bytes.Add(bytes) }
+
+// Take returns the bytes since the last call. r may be nil.
+func (r *Refunds) Take() uint64 {
+	if r == nil {
+		return 0
+	}
+	return r.bytes.Swap(0)
+}
+
+// Control lets the leader adjust a running mover. Both fields are optional.
+type Control struct {
+	Limits  Source // replaces the fixed limits
+	Refunds *Refunds
 }
