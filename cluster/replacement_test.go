@@ -166,3 +166,35 @@ func TestRebalanceKeepsTheSpreadOfAReturningHolder(t *testing.T) {
 func (f *fetchWorld) rebalanceFrom(i int) {
 	f.propose(state.SetRebalanceCommand{Rebalance: api.RebalanceOrder{Since: time.Now(), Shares: []api.Share{{Peer: testPeer(i)}}}}.Encode())
 }
+
+// The rebalance is held up by another peer, and would otherwise move the pin.
+func TestReturnCancelsReplacementDuringARebalance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, stop := replacingWorld(t, "abac", nil)
+		defer stop()
+		f.maintain(api.MaintenanceRequest{Peer: testPeer(2), Begin: true})
+		f.propose(state.SetRebalanceCommand{Rebalance: api.RebalanceOrder{Since: time.Now(),
+			Shares: []api.Share{{Peer: testPeer(0), Bytes: 1000}, {Peer: testPeer(2)}}}}.Encode())
+		f.wantHoldersAfter(20*time.Second, 0, 1, 3)
+		f.setState(1, api.PeerUp)
+		f.wantHoldersAfter(2*time.Second, 0, 1)
+		f.wantHoldersAfter(2*time.Minute, 0, 1)
+	})
+}
+
+func TestRebalanceLeavesTheMoveOfADrainAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFetchWorld(t, 3, time.Minute, nil)
+		f.setZones("baa")
+		f.have(0, factors(2, 2), 0, 1)
+		f.drain(api.DrainRequest{Peer: testPeer(1), Begin: true})
+		defer f.lead()()
+		f.wantHoldersAfter(5*time.Second, 0, 1, 2)
+		f.rebalanceFrom(0)
+		before := f.get(testCid(0)).Revision
+		if time.Sleep(30 * time.Second); f.get(testCid(0)).Revision != before {
+			t.Error("the pin has changed while its new holder was fetching it")
+		}
+		f.wantHoldersAfter(time.Minute, 0, 2)
+	})
+}

@@ -16,6 +16,7 @@ type sizeHistogram struct {
 	bytes   [65]uint64
 	total   uint64 // bytes of all pins except those counted in leaving
 	leaving uint64 // bytes of pins whose move has already started
+	held    bool   // some pins must first be repaired or drained
 }
 
 func (s *sizeHistogram) add(bytes uint64) {
@@ -49,6 +50,9 @@ func (r *Rebalancer) readSizes(ctx context.Context, id peer.ID, order api.Rebala
 		}
 		switch {
 		case info.Form != "": // its bytes are in shards
+		case r.isBeingReplaced(pin) && pin.AllocatedTo(id):
+			s.add(info.Bytes)
+			s.held = true
 		case isLeaving(pin, id, order):
 			s.leaving += info.Bytes
 		case pin.IsEverywhere() || slices.Contains(pin.Allocations, id): // skip a pin that is no longer allocated here: the peer is about to unpin it
@@ -64,6 +68,15 @@ func isLeaving(pin api.Pin, from peer.ID, order api.RebalanceOrder) bool {
 	return gives && giver == from && !pin.IsEverywhere() && len(pin.Allocations) > pin.ReplicationFactorMax
 }
 
+// isBeingReplaced reports whether a pin has an extra holder because of repair or a drain, which then releases one.
+func (r *Rebalancer) isBeingReplaced(pin api.Pin) bool {
+	return !pin.IsEverywhere() && len(pin.Allocations) > pin.ReplicationFactorMax &&
+		(r.Peers.Suspected(pin.Cid, pin.Allocations) || slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool {
+			view, known := r.Peers.View(id)
+			return !known || view.State.Lost() || r.Peers.Draining(id)
+		}))
+}
+
 // forEachMovable calls fn with pins that a peer can give up, until toGo bytes are gone or fn
 // returns more == false. Pins whose move has already started are included whatever their size.
 func (r *Rebalancer) forEachMovable(ctx context.Context, from peer.ID, order api.RebalanceOrder, s *sizeHistogram,
@@ -77,7 +90,7 @@ func (r *Rebalancer) forEachMovable(ctx context.Context, from peer.ID, order api
 		if err != nil {
 			return err
 		}
-		if giver, gives := order.Gives(pin.Cid, pin.Allocations); !exists || pin.IsEverywhere() || !gives || giver != from {
+		if giver, gives := order.Gives(pin.Cid, pin.Allocations); !exists || pin.IsEverywhere() || !gives || giver != from || r.isBeingReplaced(pin) {
 			continue
 		}
 		if info.Bytes = layout.Of(pin).Stored(info.Bytes); info.Form != "" { // moving a root frees nothing

@@ -134,7 +134,9 @@ func (src *source) tasks(ctx context.Context, order api.RebalanceOrder, balance 
 		}
 		balance.setUsed(share.Peer, s.total)
 		toGo := s.total - min(s.total, share.Bytes)
-		left += toGo + s.leaving
+		if left += toGo + s.leaving; toGo > 0 && s.held {
+			waits = "pins of " + src.Peers.Called(share.Peer) + " are being repaired or drained"
+		}
 		err = src.forEachMovable(ctx, share.Peer, order, s, toGo, func(pin api.Pin, bytes uint64) (gone, more bool) {
 			// A stripe excludes many peers. Its shards must not use up the share in every round without moving.
 			if layout.Of(pin).SettledInStripe() && !balance.canGive(src.allocationRequest(pin), share.Peer, bytes) {
@@ -200,7 +202,8 @@ func (src *source) addHolder(ctx context.Context, order api.RebalanceOrder, bala
 		if current, from = pin, giver; len(pin.Allocations) > pin.ReplicationFactorMax {
 			return nil, agreement.ErrNothingToDo // the move is already in progress
 		}
-		if !src.State.Rebalance().Running() { // the mover notices that only later
+		cancelled := len(task.Pin.Allocations) > task.Pin.ReplicationFactorMax // the round has not planned a new move
+		if cancelled || !src.State.Rebalance().Running() {                     // the mover notices the end only later
 			current = api.Pin{}
 			return nil, agreement.ErrNothingToDo
 		}
@@ -225,11 +228,8 @@ func (src *source) addHolder(ctx context.Context, order api.RebalanceOrder, bala
 // toRelease returns the overfull holder, unless the pin would then be spread worse. That happens if its extra holder
 // is a replacement from an outage, which is then released instead.
 func (src *source) toRelease(pin api.Pin, overfull peer.ID) ([]peer.ID, error) {
-	if slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool {
-		view, known := src.Peers.View(id)
-		return !known || view.State.Lost()
-	}) {
-		return nil, agreement.ErrNothingToDo // repair has the pin
+	if src.isBeingReplaced(pin) {
+		return nil, agreement.ErrNothingToDo
 	}
 	kept, err := src.Relocator.BestSpread(src.Peers, pin, append(relocate.Without(pin.Allocations, []peer.ID{overfull}), overfull))
 	if err != nil || slices.Contains(kept, overfull) {

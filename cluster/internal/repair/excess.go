@@ -244,11 +244,11 @@ func (e *excessSource) surplus(pin api.Pin) (holders []peer.ID, spare int, away 
 	if e.underChallenge(pin) { // it is not known yet which replicas are good
 		return nil, 0, true
 	}
-	if e.Relocator.Rebalancing(pin) {
+	lost, returned := e.absences()
+	if e.Relocator.Rebalancing(pin) && !slices.ContainsFunc(returned, pin.AllocatedTo) {
 		return nil, 0, false
 	}
 	candidates, _ := e.Pins.Look(nil)
-	lost, _ := e.absences()
 	for _, id := range pin.Allocations {
 		i := slices.IndexFunc(candidates, func(o allocator.Candidate) bool { return o.ID == id })
 		switch {
