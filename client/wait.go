@@ -15,8 +15,8 @@ import (
 // Peers with status remote do not count. A limit of 0, or above the number of remaining peers,
 // means all of them. WaitFor fails when too few peers can still reach the target. It gives up on a
 // peer after two consecutive results with pin_error or unpin_error (the first may predate the
-// awaited request), or after 15 seconds of being unreachable. If ctx ends first, the error matches
-// ctx.Err().
+// awaited request), or after 15 seconds of being unreachable while no other peer is copying the
+// pin. If ctx ends first, the error matches ctx.Err().
 func (c *Client) WaitFor(ctx context.Context, id api.Cid, target api.TrackerStatus, limit int, interval time.Duration) (api.GlobalPinInfo,
 	error) {
 	if interval <= 0 {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -54,6 +55,9 @@ func TestWaitFor(t *testing.T) {
 		{"an error", pinned, 0, []m{{"a": failed, "b": pinned}}, 2, "a (a): pin_error: why"},
 		{"a silent peer comes back", pinned, 0, []m{{"a": silent}, {"a": silent}, {"a": pinned}}, 3, ""},
 		{"a silent peer", pinned, 0, []m{{"a": silent}}, 17, "a (a): cluster_error: why"},
+		{"a silent peer is being replaced", pinned, 0,
+			append(slices.Repeat([]m{{"a": pinned, "b": silent, "c": pinning}}, 30), m{"a": pinned, "b": remote, "c": pinned}), 31, ""},
+		{"a silent peer has the only copy", pinned, 0, []m{{"b": silent, "c": pinning}}, 17, "b (b): cluster_error: why"},
 		{"gone", gone, 0, []m{{"a": pinned, "b": remote}, {"a": gone, "b": gone}}, 2, ""},
 		{"gone everywhere", gone, 0, []m{{}}, 1, ""},
 	} {

@@ -127,6 +127,8 @@ func evaluateStatus(status api.GlobalPinInfo, target api.TrackerStatus, limit in
 	}
 	v.reached = atTarget >= need
 	v.failed = !v.reached && involved-broken < need
-	v.unreachable = !v.reached && involved-broken-silent < need
+	// A lost holder stays allocated until its replacement has fetched the pin.
+	replacing := target == api.StatusPinned && atTarget > 0 && atTarget+broken+silent < involved
+	v.unreachable = !v.reached && involved-broken-silent < need && !replacing
 	return v
 }
