@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -130,6 +131,11 @@ func (s Set) Change(put, remove []api.Claim, members func() []peer.ID, now time.
 	rest := s
 	rest.Claims = next
 	pin := s.derive(next)
+	for i := range put { // a date in the future would hide this request from the holders
+		if created := put[i].Created; walltime.Misdated(pin.Timestamp, now) && !walltime.Elapsed(created, now, time.Minute) {
+			pin.Timestamp = created
+		}
+	}
 	if !pin.IsEverywhere() {
 		pin.ReplicationFactorMax = max(pin.ReplicationFactorMax, rest.promisedCopies())
 		if len(pin.Require)+len(pin.Avoid) > 0 {

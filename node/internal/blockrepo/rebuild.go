@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 )
 
 // A rebuild works within the database's directory, which may be a link or a mount point. The new
@@ -95,7 +96,7 @@ func (d database) checkRebuildable(now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if earlier = slices.DeleteFunc(earlier, func(r report) bool { return now.Sub(r.Time) > 24*time.Hour }); len(earlier) >= maxDailyRebuilds {
+	if earlier = slices.DeleteFunc(earlier, func(r report) bool { return walltime.Elapsed(r.Time, now, 24*time.Hour) }); len(earlier) >= maxDailyRebuilds {
 		return fmt.Errorf("it was rebuilt %d times within a day, so the disk or the memory is failing; "+
 			"replace it, move the directories %s* elsewhere and restart the peer", len(earlier), d.path(asidePrefix))
 	}

@@ -481,6 +481,7 @@ func TestRebuildLimit(t *testing.T) {
 		t.Errorf("the fourth rebuild ends with %v", err)
 	}
 	must(t, database{r.fs, dbPath}.checkRebuildable(time.Now().Add(23*time.Hour)))
+	must(t, database{r.fs, dbPath}.checkRebuildable(time.Now().AddDate(-1, 0, 0))) // the clock was a year ahead
 }
 
 // Watch ends only for a reported file that is corrupt, and only if a restart would rebuild the database.
