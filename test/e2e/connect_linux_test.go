@@ -152,7 +152,7 @@ func awaitReturn(t *testing.T, leader, p *fixture.Peer, root string) {
 		return nodeSays(ctx, p, "pin/ls?type=recursive", root, 1)
 	})
 	applied := time.Since(began)
-	eventually(t, reconnectLimit, p.Name+" is up", func(ctx context.Context) error {
+	eventually(t, 30*time.Second, p.Name+" is up", func(ctx context.Context) error { // one slow call skips it for 15 s
 		for id, err := range leader.REST.Peers(ctx) {
 			if err != nil || id.State != api.PeerUp || id.Error != "" {
 				return fmt.Errorf("%s is %s: %s (%v)", id.ID, id.State, id.Error, err)

@@ -74,10 +74,11 @@ func wantSickAndAvoided(t *testing.T, through, sick *fixture.Peer, cause string)
 		return nil
 	})
 	for i := range 8 {
-		root, err := addThrough(t.Context(), through.REST, strings.NewReader(fmt.Sprint("file ", i)), api.NewAddParams())
-		if err != nil {
-			t.Fatal(err)
-		}
+		var root api.Cid
+		eventually(t, time.Minute, "an add", func(ctx context.Context) (err error) { // the two healthy voters may hold an election
+			root, err = addThrough(ctx, through.REST, strings.NewReader(fmt.Sprint("file ", i)), api.NewAddParams())
+			return err
+		})
 		if pin, err := through.REST.Allocation(t.Context(), root); err != nil || pin.AllocatedTo(sick.ID) {
 			t.Errorf("add %d went to %v (%v)", i, pin.Allocations, err)
 		}

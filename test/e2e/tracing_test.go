@@ -271,11 +271,11 @@ func TestTracesWithAnOlderPeer(t *testing.T) {
 
 	eventually(t, time.Minute, "the newer peer leads", func(context.Context) error {
 		_, _, err := newer.ctl(time.Minute, "peers", "transfer-leadership", newer.id.String())
+		if leader := c.leader(); err == nil && leader != newer {
+			return fmt.Errorf("%s is the leader", leader.name)
+		}
 		return err
 	})
-	if leader := c.leader(); leader != newer {
-		t.Fatalf("%s is the leader", leader.name)
-	}
 	s.send("POST", newer.ports.rest, "/pins/"+s.newBlock(newer)+"?replication=2", nil, "")
 	s.expect(decisionPaths("POST /pins/{cid}@newer > decide pin@newer", newer, []*testPeer{newer})...)
 	waitReplicas(t, newer.rest, 4)
