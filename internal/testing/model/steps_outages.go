@@ -44,7 +44,8 @@ const sickTime = Grace + 15*time.Second
 // a holder (INV-SICK).
 func (r *run) sickPeer(s Step) {
 	r.settle()
-	victim := r.awaitSoundPeers()
+	leader := r.awaitSoundPeers()
+	victim := leader
 	if p, live := r.peer(s.Peer); live && !s.Force {
 		victim = p
 	}
@@ -54,6 +55,9 @@ func (r *run) sickPeer(s Step) {
 	r.faulty = true
 	if r.disturb(); s.Name == "disk" {
 		r.machines().FreezeDisks(victim)
+		if victim.Number != leader.Number {
+			r.offerLeadership(leader, victim)
+		}
 	} else {
 		r.machines().LosePackets(victim)
 	}
@@ -75,6 +79,20 @@ func (r *run) sickPeer(s Step) {
 	r.heal()
 	r.removeCanaries()
 	r.result.Reached[stepPrefix+s.Kind]++
+}
+
+// offerLeadership repeats a transfer to a frozen follower before it is found sick. That may fail, but must leave
+// the leader able to write.
+func (r *run) offerLeadership(leader, frozen Peer) {
+	admin := r.restAt(r.driver.Endpoint(leader), Step{})
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	// This write leaves the follower behind. The step checks the later ones.
+	_, _ = r.addCanary(leader, api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1, UserAllocations: []peer.ID{leader.ID}})
+	for range 3 {
+		r.notef("  transfer to peer%d: %v", frozen.Number, admin.TransferLeadership(ctx, frozen.ID))
+		time.Sleep(100 * time.Millisecond)
+	}
 }
 
 // awaitSoundPeers waits until all members are up, none is sick and three vote. It returns the leader.
