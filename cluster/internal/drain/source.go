@@ -81,7 +81,7 @@ func (d *source) Due() *mover.Work {
 		return d.uncopied(ctx)
 	}
 	var scan time.Duration
-	relocate.TimeScan(work, &scan)
+	work.Tasks = relocate.TimeScan(work.Tasks, &scan)
 	work.Done = func(failed int) {
 		if d.finishRound(ids, failed, now); failed == 0 {
 			d.copiedAt = now

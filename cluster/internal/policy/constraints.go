@@ -50,7 +50,7 @@ func (s *constraintSource) Due() *mover.Work {
 			s.violations.Store(unmet)
 			s.nextRound = time.Now().Add(max(constraintsInterval, 10*scan))
 		}}
-	relocate.TimeScan(work, &scan)
+	work.Tasks = relocate.TimeScan(work.Tasks, &scan)
 	return work
 }
 

@@ -52,7 +52,7 @@ func (s *releaseSource) Due() *mover.Work {
 			s.nextRound = time.Now().Add(max(relocate.RoundPause/2, releaseIdleFactor*scan))
 			s.nextIdle = time.Now().Add(min(repairRetry, time.Since(s.changed)/idleFactor))
 		}}
-	relocate.TimeScan(work, &scan)
+	work.Tasks = relocate.TimeScan(work.Tasks, &scan)
 	return work
 }
 

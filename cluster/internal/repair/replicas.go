@@ -272,7 +272,7 @@ func (r *replicaSource) replace(due []peer.ID, lost losses) *mover.Work {
 		live := lost.live(pin)
 		return live, lost.affects(pin, live, due)
 	}))
-	relocate.TimeScan(work, &scan)
+	work.Tasks = relocate.TimeScan(work.Tasks, &scan)
 	return work
 }
 
