@@ -1,7 +1,6 @@
 package httpserver
 
 import (
-	"bufio"
 	"errors"
 	"io"
 	"net/http"
@@ -71,21 +70,12 @@ func (t Timeouts) wrap(noBodyTimeout func(*http.Request) bool, next http.Handler
 		copied := r.WithContext(r.Context()) // a copy, because the server inspects the original body afterwards
 		if hasBody {
 			copied.Body = b
-			if strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/") {
-				copied.Body = bufferedBody{bufio.NewReaderSize(b, uploadBufferSize), b}
+			if contentType := r.Header.Get("Content-Type"); strings.HasPrefix(contentType, "multipart/") {
+				copied.Body = newFormBody(b, contentType)
 			}
 		}
 		next.ServeHTTP(&timeoutWriter{ResponseWriter: w, control: control, body: b, http2: http2, timeouts: t}, copied)
 	})
-}
-
-// uploadBufferSize is the read buffer for multipart bodies, whose parser reads only 4 KiB at a time.
-const uploadBufferSize = 64 << 10
-
-// bufferedBody is a request body with a read buffer.
-type bufferedBody struct {
-	io.Reader
-	io.Closer
 }
 
 // timeoutBody is a request body whose reads time out. The deadline is set only during a read: after
