@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 // Receive handles a peer's report on the leader and returns the leader's view of all peers, or its
@@ -46,6 +47,10 @@ func (m *Monitor) Receive(_ context.Context, from peer.ID, report api.PeerReport
 	m.detectDuplicates(report, now)
 	if !m.isStale(m.peers[from], report, now) {
 		m.applyReport(m.peers[from], report, now)
+	}
+	if sickness.Stalled(report.Vitals) && m.peers[from].view.Sick == nil { // or a former leader would be told that it has recovered
+		m.judged = time.Time{}
+		m.judge(now)
 	}
 	return m.digestFor(has, report.Seq, now), nil
 }
