@@ -55,6 +55,7 @@ type Deps struct {
 	Open func(ctx context.Context, to peer.ID) (Destination, error)
 	// Probe returns an error within seconds if another peer is frozen, unreachable or sick, but not if it is
 	// slow. The add then replaces it if it can. If Probe is nil, only Config.StallTimeout applies.
+	// For Self, only the daemon's error about a frozen disk counts.
 	Probe func(ctx context.Context, to peer.ID) error
 	// Lease protects the add from GC on this peer until release is called.
 	Lease func(ctx context.Context) (release func(), err error)

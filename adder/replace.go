@@ -30,11 +30,11 @@ type silence struct {
 	lasted time.Duration
 }
 
-// open adds a destination, and watches it if it is another peer.
+// open adds a destination, and watches it.
 func (s *sink) open(ctx context.Context, id peer.ID) {
 	t := s.adder.openTarget(ctx, id, s.sent.batches)
 	s.targets = append(s.targets, t)
-	if s.adder.deps.Probe != nil && id != s.adder.deps.Self {
+	if s.adder.deps.Probe != nil {
 		go s.watch(ctx, t)
 	}
 }
@@ -47,7 +47,7 @@ func (s *sink) watch(ctx context.Context, t *target) {
 		if s.waiting.Load() {
 			err = s.adder.deps.Probe(ctx, t.peer)
 		}
-		if err == nil || ctx.Err() != nil {
+		if err == nil || ctx.Err() != nil || t.peer == s.adder.deps.Self && !errors.Is(err, sickness.ErrFrozen) {
 			since = time.Time{}
 			continue
 		}
@@ -137,10 +137,12 @@ func (s *sink) canResend() bool {
 
 // canRefetch reports whether other peers can fetch the content from the destinations once it is
 // pinned. It is false if a destination ran out of space: the size of the upload is unknown, and an
-// add that fits nowhere must fail before it is pinned.
+// add that fits nowhere must fail before it is pinned. It is also false if this peer's disk is frozen,
+// because the peer could not follow the fetch.
 func (s *sink) canRefetch() bool {
 	_, waits := s.adder.deps.Cluster.(writeack.Cluster)
-	return waits && !s.plan.params.NoPin && !s.diskFull()
+	frozen := slices.ContainsFunc(s.failures, func(f failure) bool { return f.peer == s.adder.deps.Self && errors.Is(f.err, sickness.ErrFrozen) })
+	return waits && !frozen && !s.plan.params.NoPin && !s.diskFull()
 }
 
 // replace reports whether other peers make up for the failed destinations: by fetching from the

@@ -30,7 +30,7 @@ func (d *Daemon) disconnectHealth() {
 // probe returns an error if a destination of an add is sick or does not respond.
 func (d *Daemon) probe(ctx context.Context, id peer.ID) error {
 	switch err := d.health.Peers.Err(id); {
-	case err != nil:
+	case err != nil || id == d.ID():
 		return err
 	case d.addresses != nil:
 		return d.addresses.Probe(ctx, id)

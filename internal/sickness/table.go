@@ -32,8 +32,11 @@ func (c Channel) Cooldown() time.Duration {
 	return 30 * time.Second
 }
 
-// ErrSlow is wrapped in the error about a sick peer that still completes requests.
-var ErrSlow = errors.New("the peer is sick")
+// The error about a sick peer wraps ErrSlow if it still completes requests, and otherwise ErrFrozen.
+var (
+	ErrSlow   = errors.New("the peer is sick")
+	ErrFrozen = errors.New("the peer is sick")
+)
 
 // Table says which members this peer's requests should avoid, from the leader's verdicts, this peer's pings and its
 // recent failures. A member is named by its own ID or by its IPFS node's. The zero value is ready to use, and safe
@@ -139,7 +142,7 @@ func (t *Table) Err(id peer.ID) error {
 	case sick == nil:
 		return nil
 	case OfDisk(sick):
-		return api.Errorf(api.CodeUnavailable, "the peer is sick: %s", sick.Detail)
+		return api.Errorf(api.CodeUnavailable, "%w: %s", ErrFrozen, sick.Detail)
 	default:
 		return api.Errorf(api.CodeUnavailable, "%w: %s", ErrSlow, sick.Detail)
 	}

@@ -148,6 +148,49 @@ func TestSickFollowerIsAvoidedByAdds(t *testing.T) {
 	})
 }
 
+// A balancer still sends requests to a peer until it is found sick.
+func TestAddThroughAFreezingPeerGoesOnWithoutIt(t *testing.T) {
+	for _, role := range []string{"follower", "leader"} {
+		t.Run(role, func(t *testing.T) {
+			o := twoCopiesOn(3)
+			o.Embedded = true
+			simulate(t, o, func(c *Cluster) {
+				c.awaitVoters(3)
+				frozen := c.Follower()
+				if role == "leader" {
+					frozen = c.Leader()
+				}
+				frozen.FreezeDisks()
+				defer time.AfterFunc(time.Minute, frozen.ThawDisks).Stop()
+				began := time.Now()
+				if out, err := c.restAdd(frozen, 1, ""); err != nil || time.Since(began) > sickWithin || out.Copies != 2 {
+					c.t.Errorf("the add took %s: %+v, %v", time.Since(began), out, err)
+				}
+				c.thawAndAwaitReady(frozen)
+			})
+		})
+	}
+}
+
+func TestFrozenLeaderStaysUnreadyThroughTheElection(t *testing.T) {
+	simulate(t, twoCopiesOn(3), func(c *Cluster) {
+		c.awaitVoters(3)
+		frozen, via := c.Leader(), c.Follower()
+		frozen.FreezeDisks()
+		_ = c.tryBarrier(via, time.Second) // blocks Raft's main goroutine
+		unready := false
+		for began := time.Now(); time.Since(began) < 2*sickWithin; time.Sleep(50 * time.Millisecond) {
+			ready := frozen.proc.Load().daemon.Readiness(c.t.Context()).Err() == nil
+			if ready && unready {
+				c.t.Fatalf("it is ready again after %s", time.Since(began))
+			}
+			unready = unready || !ready
+		}
+		c.wantSickDisk(frozen)
+		c.thawAndAwaitReady(frozen)
+	})
+}
+
 func TestNobodyIsSickWhenAllDisksStall(t *testing.T) {
 	simulate(t, Options{Peers: 3, Embedded: true}, func(c *Cluster) {
 		c.awaitVoters(3)
