@@ -179,7 +179,7 @@ func (c *Seats) checkCanVote(ctx context.Context, member api.RaftMember) error {
 func (c *Seats) checkUpToDate(id peer.ID, why string) error {
 	view, ok := c.deps.Peers.View(id)
 	if !ok || view.State != api.PeerUp {
-		return api.Errorf(api.CodeConflict, "%s is not up, and %s; start it first", id, why)
+		return api.Errorf(api.CodeConflict, "%s is not up, and %s; start it first, or check its network", c.deps.Peers.Called(id), why)
 	}
 	if view.Sick != nil {
 		return api.Errorf(api.CodeConflict, "%s is sick (%s); choose another peer, or wait until it has recovered", id, view.Sick.Detail)

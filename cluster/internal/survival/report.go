@@ -50,7 +50,7 @@ func (s *Survey) minimum() int { return factors.Current(s.Factors, s.Defaults).R
 
 func (s *Survey) quorumRemedy(m *members) string {
 	switch {
-	case s.betterVotersExist(m):
+	case len(m.liveVoters) == len(m.voters) && s.betterVotersExist(m):
 		return votesMove
 	case len(m.up) < len(m.all):
 		return "Restore the peers that are down or sick."
