@@ -167,8 +167,8 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	if plan = a.withDefaultCode(ctx, plan); plan.params.InShards() && !params.OnlyHash {
 		store = a.storeSharded // each shard has its own protection
 	} else if !params.OnlyHash {
-		release, err := a.deps.Lease(ctx)
-		if err != nil {
+		var release func()
+		if ctx, release, err = a.lease(ctx); err != nil {
 			return api.Errorf(api.CodeOf(err), "protect the upload from garbage collection: %w", err)
 		}
 		defer release()

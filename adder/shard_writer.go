@@ -98,7 +98,7 @@ func (w *shardWriter) place(ctx context.Context) (ops.ShardPlacement, error) {
 
 // openOn opens the streams of one shard.
 func (w *shardWriter) openOn(ctx context.Context, peers []peer.ID) (*openShard, error) {
-	release, err := w.adder.deps.Lease(ctx)
+	ctx, release, err := w.adder.lease(ctx)
 	if err != nil {
 		return nil, api.Errorf(api.CodeOf(err), "protect a shard from garbage collection: %w", err)
 	}

@@ -18,7 +18,7 @@ func (a *Adder) Store(ctx context.Context, placement api.Placement, options api.
 	pin func(holders []peer.ID) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	release, err := a.deps.Lease(ctx)
+	ctx, release, err := a.lease(ctx)
 	if err != nil {
 		return api.Errorf(api.CodeOf(err), "protect the blocks from garbage collection: %w", err)
 	}

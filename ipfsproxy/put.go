@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
 // maxPutResponse bounds the node's response to a put, which takes about 100 bytes per block.
@@ -62,6 +63,7 @@ func (p *proxy) put(ctx context.Context, c *call, a *response) error {
 // storeAndPin protects the blocks from GC until they are pinned, and adds their sizes to stored. It returns
 // the node's response, and pins nothing if that has an error status.
 func (p *proxy) storeAndPin(ctx context.Context, c *call, stored *atomic.Uint64) (*recorder, []pinChange, error) {
+	ctx = writeowner.With(ctx, "an IPFS API put in namespace "+api.CallerOf(ctx).In())
 	release, err := p.deps.HoldOff(ctx)
 	if err != nil {
 		return nil, nil, err

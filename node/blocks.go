@@ -36,7 +36,7 @@ func (n *Node) PutBlocks(ctx context.Context, bs []blocks.Block) error {
 	for i, b := range bs {
 		hashes[i] = dag.Key(b.Cid())
 	}
-	n.recentWrites.Add(hashes...)
+	n.leases.Add(ctx, hashes...)
 	return withCause(ctx, o.write(ctx, bs))
 }
 

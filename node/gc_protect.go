@@ -31,11 +31,11 @@ type fetchedRoot struct {
 // Lease protects the blocks written by PutBlocks from GC until LeaseLinger after release is called,
 // so that an add can write its blocks before their pin exists. It does not block GC. It also protects the
 // blocks of the RPC commands block/put, dag/put and dag/import.
-func (n *Node) Lease(context.Context) (release func(), err error) {
+func (n *Node) Lease(ctx context.Context) (release func(), err error) {
 	if n.ops.current() == nil {
 		return nil, api.Errorf(api.CodeUnavailable, "start an add: %w", api.ErrNodeNotOpen)
 	}
-	return n.recentWrites.Begin(), nil
+	return n.leases.Begin(ctx), nil
 }
 
 // HoldOff blocks GC until LeaseLinger after release is called. It is for writers that bypass PutBlocks.

@@ -16,14 +16,14 @@ type putKey struct{}
 // leasedPuts lets a Lease protect the blocks of such commands, so that GC need not wait for their clients.
 type leasedPuts struct{ blockstore.Blockstore }
 
-// protectPut adds c to the recent writes if ctx belongs to a put. It then waits for a running batch of
+// protectPut adds c to the leases if ctx belongs to a put. It then waits for a running batch of
 // removals, which may have chosen c already. Later batches skip it.
 func protectPut(ctx context.Context, c cid.Cid) error {
 	n, isPut := ctx.Value(putKey{}).(*Node)
 	if !isPut {
 		return nil
 	}
-	n.recentWrites.Add(dag.Key(c))
+	n.leases.Add(ctx, dag.Key(c))
 	release, err := n.gcLock.BeginWrite(ctx)
 	if err == nil {
 		release()

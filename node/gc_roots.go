@@ -101,7 +101,7 @@ func wantedRoot(p api.Pin) mark.Root {
 // addedRoots adds as GC roots the DAGs of KeepDAG. They are listed before wantedRoots, since one expires only
 // after its pin has arrived, and not in the first marking, which would keep those that expire during the run.
 func (m *gcMarks) addedRoots(add func(mark.Root) bool) error {
-	for _, c := range m.node.recentWrites.Roots() {
+	for _, c := range m.node.leases.Roots() {
 		add(mark.Root{Cid: c, Wanted: true})
 	}
 	return nil

@@ -70,7 +70,7 @@ func (g *gcRun) sweep(ctx context.Context) error {
 	if err := g.marks.markAll(ctx); err != nil {
 		return g.marks.explain(ctx, err)
 	}
-	if err := g.node.recentWrites.AwaitExpiry(ctx); err != nil {
+	if err := g.node.leases.AwaitExpiry(ctx); err != nil {
 		return err
 	}
 	var batch []unmarkedBlock
@@ -170,9 +170,11 @@ func (g *gcRun) removeSome(ctx context.Context, batch []unmarkedBlock) (rest []u
 	}
 	defer unlock()
 	locked := time.Now()
-	// Check recent writes before listing the pins: a block expires from recentWrites only after its pin
-	// has arrived.
-	rest = slices.DeleteFunc(batch, func(b unmarkedBlock) bool { return g.node.recentWrites.Has(dag.Key(b.cid)) })
+	// Check the leases before listing the pins: a lease expires only after its pin has arrived.
+	rest = slices.DeleteFunc(batch, func(b unmarkedBlock) bool {
+		_, held := g.node.leases.Holder(dag.Key(b.cid))
+		return held
+	})
 	if current, err = g.markLocked(ctx); current {
 		rest, results, err = g.removeUntil(ctx, rest, locked.Add(g.markTime*3/2))
 	}

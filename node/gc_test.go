@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -185,8 +186,8 @@ func TestPinArrivesDuringGC(t *testing.T) {
 	c.Wanted = always(func(context.Context, func(api.Pin) bool) error {
 		if requested++; requested == 2 { // under the GC lock
 			end()
-			if err := n.recentWrites.AwaitExpiry(ctx); err != nil || n.recentWrites.Has(dag.Key(added.Cid())) {
-				t.Errorf("what was added is not forgotten yet, %v", err)
+			for held := true; held && ctx.Err() == nil; runtime.Gosched() {
+				_, held = n.leases.Holder(dag.Key(added.Cid()))
 			}
 		}
 		return nil // the pin arrives just after this

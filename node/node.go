@@ -38,6 +38,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/dhtsearch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/fusemount"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
+	"github.com/holdfast-ipfs/holdfast/node/internal/gc/lease"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
 	"github.com/holdfast-ipfs/holdfast/node/internal/peerfetch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ratelimit"
@@ -79,10 +80,10 @@ type Node struct {
 	entities *announce.Entities // nil unless they are announced
 
 	// Garbage collection.
-	gc           *gcScheduler
-	gcLock       *gclock.Lock
-	recentWrites *gclock.RecentWrites
-	fetchRoots   fetchRoots
+	gc         *gcScheduler
+	gcLock     *gclock.Lock
+	leases     *lease.Table
+	fetchRoots fetchRoots
 
 	ready       chan struct{}
 	damageFound chan struct{} // capacity 1
@@ -150,7 +151,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		members:         peerfetch.NewMembers(c.Lend, c.Nearby, c.Cluster.Health),
 		limiter:         ratelimit.New(c.FetchRate),
 		gcLock:          gcLock,
-		recentWrites:    gclock.NewRecentWrites(c.LeaseLinger),
+		leases:          lease.NewTable(c.LeaseLinger),
 		fetchRoots:      fetchRoots{gcLock: gcLock, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]fetchedRoot{}},
 		ready:           make(chan struct{}),
 		damageFound:     make(chan struct{}, 1),

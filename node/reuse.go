@@ -23,8 +23,13 @@ func (n *Node) KeepBlocks(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 		return nil, err
 	}
 	defer done()
-	for _, c := range cids {
-		n.recentWrites.Add(dag.Key(c))
+	// A call from another peer has no owner and so counts for all leases, which must not get the absent blocks too.
+	present := make([]bool, len(cids))
+	for i, c := range cids {
+		size, err := o.blockSize(ctx, c)
+		if present[i] = err == nil && size >= 0; present[i] {
+			n.leases.Add(ctx, dag.Key(c))
+		}
 	}
 	if err := o.awaitRemovals(ctx); err != nil {
 		return nil, withCause(ctx, err)
@@ -33,6 +38,9 @@ func (n *Node) KeepBlocks(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	for i, c := range cids {
 		if err := ctx.Err(); err != nil {
 			return nil, withCause(ctx, err)
+		}
+		if !present[i] {
+			continue
 		}
 		if b, err := o.read(ctx, c); err == nil { // after any error, the add writes the block
 			kept[i] = true
@@ -76,7 +84,7 @@ func (n *Node) survey(ctx context.Context, o *openNode, survey reuse.Survey, pro
 	defer w.Pending.Close()
 	w.Scratch = n.scratch.For(survey.Namespace)
 	defer w.Close()
-	n.recentWrites.AddRoot(survey.Root.Cid)
+	n.leases.AddRoot(ctx, survey.Root.Cid)
 	if err := o.awaitRemovals(ctx); err != nil {
 		return reuse.Finding{}, err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 )
 
@@ -174,6 +175,8 @@ func (s *BlockStream) fail(err error) error {
 // closes the stream (INV-KEPT), or until the stream is idle for blockIdleTimeout.
 func (s *nodeService) PutBlocks(ctx context.Context, in <-chan api.BlockBatch, out chan<- Reply[uint64]) error {
 	defer close(out)
+	from, _ := sender(ctx) // only for the name
+	ctx = writeowner.With(ctx, "an add through peer "+from.String())
 	release, err := s.handler.Lease(ctx)
 	if err != nil {
 		select {

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
 const maxBuffered = 250_000 // changes that are held in memory before they are written to the index
@@ -48,6 +49,7 @@ func (b *builder) update(ctx context.Context, commit func(pinindex.Index) error)
 			return nil
 		}
 	}
+	ctx = writeowner.With(ctx, "the index of a published pinset")
 	release, err := b.Node.Lease(ctx)
 	if err == nil {
 		defer release()

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -47,6 +48,7 @@ func (s *Service) Pin(ctx context.Context, request api.OrbitDBRequest) (api.Orbi
 		return api.OrbitDB{}, api.Errorf(api.CodeInvalid, "origins: %w", err)
 	}
 	request.Options.Origins = nil // the holders fetch from this peer
+	ctx = writeowner.With(ctx, "an update of an OrbitDB database")
 	release, err := s.deps.Node.Lease(ctx)
 	if err != nil {
 		return api.OrbitDB{}, err

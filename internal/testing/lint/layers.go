@@ -18,7 +18,7 @@ var common = []string{"internal/operation", "internal/shard/defaultcode", "inter
 	"internal/storage/writescope", "internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/replica/statusquery",
 	"internal/pinset/layout", "internal/observe/alerts", "internal/version/oldtext", "internal/storage/packloss",
 	"internal/sickness", "internal/storage/gcwatch", "internal/pinset/managed",
-	"internal/pinset/filename",
+	"internal/pinset/filename", "internal/storage/writeowner",
 	"internal/content/sourcegateway", "internal/parse/retryafter",
 	"internal/replica/factors", "internal/replica/spread", "internal/replica/pacing", "internal/util/walltime",
 }

@@ -1,3 +1,2 @@
-// Package gclock coordinates writers with garbage collection. Lock excludes writers while GC
-// removes blocks, and RecentWrites protects the blocks of running adds without blocking GC.
+// Package gclock excludes writers while garbage collection removes blocks.
 package gclock

@@ -3,8 +3,6 @@ package gclock
 import (
 	"context"
 	"errors"
-	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -232,100 +230,6 @@ func TestLongLinger(t *testing.T) {
 			t.Errorf("the collector ended with %v", *failed)
 		}
 	})
-}
-
-// AwaitExpiry waits for recently finished adds, but not for running ones.
-func TestAwaitExpiry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := NewRecentWrites(10 * time.Second)
-		waits := func(want time.Duration) {
-			t.Helper()
-			begun := time.Now()
-			if err := w.AwaitExpiry(t.Context()); err != nil || time.Since(begun).Round(time.Second) != want {
-				t.Errorf("waited %s, %v; want %s", time.Since(begun), err, want)
-			}
-		}
-		waits(0)
-		end := w.Begin()
-		w.Add("a")
-		waits(0)
-		end()
-		waits(10 * time.Second)
-		if w.Has("a") {
-			t.Error("it still knows what was written")
-		}
-		waits(0)
-		busy, stop := context.WithCancel(t.Context())
-		var adds sync.WaitGroup
-		adds.Go(func() {
-			for busy.Err() == nil {
-				w.Begin()()
-				_ = Sleep(busy, 700*time.Millisecond) // so that none runs at the instant when AwaitExpiry checks
-			}
-		})
-		synctest.Wait()
-		waits(11 * time.Second)
-		stop()
-		adds.Wait()
-	})
-}
-
-// An add's blocks are remembered until it expires, regardless of other adds, and are forgotten later.
-func TestRecentWrites(t *testing.T) {
-	const linger = 10 * time.Second
-	for seed := range uint64(200) {
-		synctest.Test(t, func(t *testing.T) {
-			r := rand.New(rand.NewPCG(seed, 1))
-			w := NewRecentWrites(linger)
-			w.Add("nobody adds")
-			until := map[string]time.Time{} // zero while its add runs
-			var adds sync.WaitGroup
-			var mu sync.Mutex
-			for add := range 20 {
-				start, length := time.Duration(r.IntN(60))*time.Second, time.Duration(r.IntN(40))*time.Second
-				adds.Go(func() {
-					time.Sleep(start)
-					end := w.Begin()
-					var mine []string
-					for i := range 5 {
-						name := fmt.Sprint(add, i)
-						mine = append(mine, name)
-						w.Add(name)
-						mu.Lock()
-						until[name] = time.Time{}
-						mu.Unlock()
-						time.Sleep(length / 5)
-					}
-					end()
-					end()
-					mu.Lock()
-					defer mu.Unlock()
-					for _, name := range mine {
-						until[name] = time.Now().Add(linger)
-					}
-				})
-			}
-			for range 120 {
-				time.Sleep(time.Second + time.Millisecond)
-				mu.Lock()
-				for name, end := range until {
-					if (end.IsZero() || time.Now().Before(end)) && !w.Has(name) {
-						t.Errorf("seed %d: %s is forgotten", seed, name)
-					}
-				}
-				mu.Unlock()
-			}
-			adds.Wait()
-			for name := range until {
-				if w.Has(name) {
-					t.Errorf("seed %d: %s is never forgotten", seed, name)
-				}
-			}
-			if w.Has("nobody adds") {
-				t.Errorf("seed %d: it remembers what no add has written", seed)
-			}
-		})
-	}
 }
 
 // New writers wait only briefly beside a slow lease. They wait longer only if GC would otherwise starve.
