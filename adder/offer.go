@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 )
 
 const (
@@ -14,18 +15,6 @@ const (
 	unaskedShare = 8
 	maxUnasked   = 15
 )
-
-// drainer is a Destination whose Put returns before the blocks are written.
-type drainer interface {
-	// Drain returns once the peer holds its lease and has written every batch.
-	Drain() error
-}
-
-// finisher is a Destination that saves a message and its reply if it knows which batch is the last.
-type finisher interface {
-	// PutLast is Put followed by Flush. Another Flush does nothing.
-	PutLast(batch []api.Block) error
-}
 
 // offer is a batch in the queue of a target.
 type offer struct {
@@ -107,7 +96,7 @@ func (t *target) deliver(ctx context.Context, destination Destination, o offer) 
 	if o.written != nil {
 		return drain(ctx, destination, o.blocks, o.written)
 	}
-	if f, ok := destination.(finisher); ok && o.last {
+	if f, ok := destination.(optional.Finisher); ok && o.last {
 		return f.PutLast(o.blocks)
 	}
 	return destination.Put(ctx, o.blocks)
@@ -116,7 +105,7 @@ func (t *target) deliver(ctx context.Context, destination Destination, o offer) 
 // drain sends a batch, and closes written once the peer has acknowledged it.
 func drain(ctx context.Context, destination Destination, batch []api.Block, written chan<- struct{}) error {
 	err := destination.Put(ctx, batch)
-	if d, ok := destination.(drainer); ok && err == nil {
+	if d, ok := destination.(optional.Drainer); ok && err == nil {
 		err = d.Drain()
 	}
 	if err == nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/snapshots"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
@@ -96,7 +97,7 @@ func New(config Config, deps Deps) (*Log, error) {
 	}
 	l.resyncing.Store(config.Resync)
 	store := snapshots.New(deps.FS, deps.FS.PathJoin(config.Dir, "snapshots"), logger)
-	if v, ok := deps.Machine.(verifier); ok {
+	if v, ok := deps.Machine.(optional.Verifier); ok {
 		store.Verify = v.Verify
 	}
 	l.disk = &disk{config: config, machine: deps.Machine, logs: deps.Logs, fenced: &fencedLogs{LogStore: recent, failure: l.failure},

@@ -27,12 +27,6 @@ type Machine interface {
 	Restore(dir string) error
 }
 
-// verifier is an optional Machine method that checks a checkpoint and returns its applied index. If
-// full is set, it verifies every checksum.
-type verifier interface {
-	Verify(dir string, full bool) (applied uint64, err error)
-}
-
 var errRestore = errors.New("restore snapshot")
 
 // applyResult is the response that Raft passes from the FSM to the proposer.

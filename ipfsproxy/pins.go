@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 )
 
@@ -243,14 +244,9 @@ func (p *proxy) replace(ctx context.Context, old api.Pin, claim *string, to api.
 	return nil
 }
 
-// claimReader is a Service that can tell the claims behind a pin apart.
-type claimReader interface {
-	ClaimsOn(context.Context, api.Cid) ([]api.Claim, error)
-}
-
 // protectedOnlyByNames reports whether the caller has pinned the target of an IPNS name itself, without protection.
 func (p *proxy) protectedOnlyByNames(ctx context.Context, pin api.Pin) bool {
-	reader, ok := p.deps.Service.(claimReader)
+	reader, ok := p.deps.Service.(optional.ClaimReader)
 	if !ok || !pin.Protect || !pin.Claimed {
 		return false
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/repo"
 
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 	"github.com/holdfast-ipfs/holdfast/node/internal/relay"
 )
 
@@ -44,6 +45,8 @@ func (n *Node) runRelay(ctx context.Context, o *openNode) {
 
 // detachableRelay calls the Relay of target, until that is nil.
 type detachableRelay struct{ target *atomic.Pointer[Config] }
+
+var _ optional.StripeIndex = detachableRelay{}
 
 func (d detachableRelay) Size(c cid.Cid) (int, bool) {
 	if config := d.target.Load(); config != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -33,14 +34,9 @@ func (f *fetch) mayLinkToStripes(ctx context.Context) bool {
 		f.stalled && mayBeInStripes(ctx, config.Relay, f.missing))
 }
 
-// stripeIndex is a RelaySource that also knows the stripes which other peers have indexed.
-type stripeIndex interface {
-	InStripes(ctx context.Context, wanted []cid.Cid) bool
-}
-
 // mayBeInStripes spares a stalled fetch the read of the members, which unlike memberSearch shares no requests.
 func mayBeInStripes(ctx context.Context, relay RelaySource, wanted []cid.Cid) bool {
-	index, ok := relay.(stripeIndex)
+	index, ok := relay.(optional.StripeIndex)
 	return !ok || index.InStripes(ctx, wanted)
 }
 

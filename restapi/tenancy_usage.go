@@ -8,10 +8,10 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 )
 
 func (s *server) usageReport(w http.ResponseWriter, r *http.Request, req ops.ReportRequest) {
@@ -47,7 +47,7 @@ func (s *server) allReports(ctx context.Context, req ops.ReportRequest) iter.Seq
 			reserved, err = s.reservedBytes(ctx)
 		}
 		var unbilled []api.UsageReport
-		if counting, ok := s.config.Tenancy.(trafficTenancy); ok && req.Traffic && err == nil {
+		if counting, ok := s.config.Tenancy.(optional.TrafficTenancy); ok && req.Traffic && err == nil {
 			unbilled, err = counting.UnbilledTraffic(ctx, req.From())
 		}
 		if err != nil {
@@ -73,11 +73,6 @@ func (s *server) allReports(ctx context.Context, req ops.ReportRequest) iter.Seq
 			}
 		}
 	}
-}
-
-// trafficTenancy is a Tenancy that also reports the traffic that no customer pays for.
-type trafficTenancy interface {
-	UnbilledTraffic(ctx context.Context, since time.Time) ([]api.UsageReport, error)
 }
 
 // withTotals returns a report with only the days of month, unless that is empty, and with their totals.

@@ -5,12 +5,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 )
-
-// claimReader is a Service that keeps several requests (claims) for one CID apart.
-type claimReader interface {
-	ClaimsOn(context.Context, api.Cid) ([]api.Claim, error)
-}
 
 // absentKey is the key of no claim.
 const absentKey = "absent"
@@ -22,7 +18,7 @@ type namedClaims struct {
 }
 
 func (s *server) claimsNamed(ctx context.Context, c api.Cid, name string) (named namedClaims, _ error) {
-	reader, ok := s.service.(claimReader)
+	reader, ok := s.service.(optional.ClaimReader)
 	if !ok {
 		pin, err := s.service.Allocation(ctx, c)
 		if err == nil && pin.Name != name {

@@ -6,12 +6,11 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 )
 
 // UploadLister is optionally implemented by Config.Uploads. It enables GET /uploads, and the reserved
@@ -21,14 +20,9 @@ type UploadLister interface {
 	ListUploads(ctx context.Context, namespace string) ([]api.Upload, error)
 }
 
-// uploadSurveyor is an UploadLister that knows which peers did not respond.
-type uploadSurveyor interface {
-	SurveyUploads(ctx context.Context, namespace string) (uploads []api.Upload, silent []peer.ID, err error)
-}
-
 // listUploads returns the caller's uploads, and adds a warning to h if some may be missing.
 func listUploads(ctx context.Context, lister UploadLister, h http.Header) ([]api.Upload, error) {
-	surveyor, ok := lister.(uploadSurveyor)
+	surveyor, ok := lister.(optional.UploadSurveyor)
 	if !ok {
 		return lister.ListUploads(ctx, api.CallerOf(ctx).In())
 	}

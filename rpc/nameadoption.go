@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 )
 
 // NameAdoption is the request of Node.AdoptName.
@@ -12,13 +13,8 @@ type NameAdoption struct {
 	By         api.Caller
 }
 
-// nameAdopter is optionally implemented by a Node.
-type nameAdopter interface {
-	AdoptName(context.Context, api.NameAdoption) (api.OwnedName, error)
-}
-
 func (s *nodeService) AdoptName(ctx context.Context, in NameAdoption, out *Reply[api.OwnedName]) error {
-	node, ok := s.handler.(nameAdopter)
+	node, ok := s.handler.(optional.NameAdopter)
 	if !ok {
 		return out.set(api.OwnedName{}, api.Errorf(api.CodeUnsupported, "the peer cannot move its IPNS keys; use 'cluster-ctl name import'"))
 	}

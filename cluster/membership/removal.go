@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -38,7 +39,7 @@ func (c *Seats) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 	if req.Peer == c.cfg.Self {
 		return c.stepDown(ctx, members)
 	}
-	if observer, ok := c.deps.Raft.(removalObserver); ok {
+	if observer, ok := c.deps.Raft.(optional.RemovalObserver); ok {
 		observer.BeforeRemoval(ctx, req.Peer)
 	}
 	c.removals.set(req.Peer, !req.Force)
@@ -48,11 +49,6 @@ func (c *Seats) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 		return err
 	}
 	return c.deps.Raft.Remove(ctx, req.Peer)
-}
-
-// removalObserver is a Raft that needs a last exchange with a peer while that is still a member.
-type removalObserver interface {
-	BeforeRemoval(ctx context.Context, id peer.ID)
 }
 
 func onlyVoter(members []api.RaftMember, id peer.ID) bool {

@@ -13,6 +13,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -20,12 +21,6 @@ import (
 // Monitor returns the state and the last report of every peer.
 type Monitor interface {
 	View() []api.PeerView
-}
-
-// indexedMonitor is a Monitor that can be read without allocating a copy of all peers.
-type indexedMonitor interface {
-	Lookup(peer.ID) (api.PeerView, bool)
-	WithView(use func([]api.PeerView))
 }
 
 // Raft returns the Raft configuration and the leader.
@@ -72,7 +67,7 @@ func (c *Peers) Self() peer.ID { return c.deps.Self }
 
 // View returns the state and last report of a peer, if there is one.
 func (c *Peers) View(id peer.ID) (api.PeerView, bool) {
-	if monitor, ok := c.deps.Monitor.(indexedMonitor); ok {
+	if monitor, ok := c.deps.Monitor.(optional.IndexedMonitor); ok {
 		return monitor.Lookup(id)
 	}
 	view := c.deps.Monitor.View()
@@ -87,7 +82,7 @@ func (c *Peers) View(id peer.ID) (api.PeerView, bool) {
 func (c *Peers) WithView(use func([]api.PeerView)) { c.deps.withView(use) }
 
 func (d Deps) withView(use func([]api.PeerView)) {
-	if monitor, ok := d.Monitor.(indexedMonitor); ok {
+	if monitor, ok := d.Monitor.(optional.IndexedMonitor); ok {
 		monitor.WithView(use)
 		return
 	}

@@ -9,24 +9,17 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/proof"
 )
-
-// shardReader has optional methods of Tracker. Without them, this peer knows nothing of the blocks in shards.
-type shardReader interface {
-	// ShardsWith returns some shards of a layout that have a block, if this peer has indexed it.
-	ShardsWith(layout string, c cid.Cid) []api.Cid
-	// FromMembers reads a block from other members, or decodes it. It does not store it.
-	FromMembers(ctx context.Context, c cid.Cid) ([]byte, error)
-}
 
 // errUnlocated means that no holder of a root named a shard with a block.
 var errUnlocated = errors.New("no holder of the root can say which shard has it; see 'cluster-ctl status', and try again")
 
 // locate answers api.Challenge.Locate.
 func (p *Prover) locate(pin api.Pin, c cid.Cid) (answer api.ChallengeAnswer) {
-	if index, ok := p.deps.Tracker.(shardReader); ok && layout.Of(pin).HasShards() {
+	if index, ok := p.deps.Tracker.(optional.ShardReader); ok && layout.Of(pin).HasShards() {
 		answer.Shards = index.ShardsWith(layout.Of(pin).ID(), c)
 	}
 	return answer
@@ -60,7 +53,7 @@ func (p *Prover) proveShards(ctx context.Context, pin api.Pin, nonce string) (ap
 
 // readInShards reads a block of a shard, to whose holders this peer's IPFS node need not be connected.
 func (p *Prover) readInShards(ctx context.Context, c cid.Cid) ([]byte, error) {
-	reader, ok := p.deps.Tracker.(shardReader)
+	reader, ok := p.deps.Tracker.(optional.ShardReader)
 	if !ok {
 		return p.deps.Node.Block(ctx, c)
 	}

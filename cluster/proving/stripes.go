@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"iter"
 	"math/rand/v2"
 	"slices"
 
@@ -12,14 +11,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/stripe"
 )
-
-// lender is an optional method of Remote. Without it, the blocks of a coded shard are read like those of any pin.
-type lender interface {
-	Blocks(ctx context.Context, to peer.ID, in []api.Cid) iter.Seq2[api.Block, error]
-}
 
 // errWithheld means that every holder of a coded shard answered, and none sent a block of it.
 var errWithheld = errors.New("no holder of the shard sends it")
@@ -49,7 +44,7 @@ func (p *Prover) manifestOf(ctx context.Context, pin api.Pin) api.Cid {
 
 // shardBlock reads a block of a coded shard from its holders, and does not store it.
 func (p *Prover) shardBlock(ctx context.Context, pin api.Pin, c cid.Cid) ([]byte, error) {
-	remote, lends := p.deps.Remote.(lender)
+	remote, lends := p.deps.Remote.(optional.Lender)
 	if !lends {
 		return p.deps.Node.Block(ctx, c)
 	}
@@ -67,7 +62,7 @@ func (p *Prover) shardBlock(ctx context.Context, pin api.Pin, c cid.Cid) ([]byte
 }
 
 // blockAt reads a block from one peer's store. It fails with not_found if the block is missing or corrupt.
-func (p *Prover) blockAt(ctx context.Context, remote lender, holder peer.ID, c cid.Cid) (data []byte, err error) {
+func (p *Prover) blockAt(ctx context.Context, remote optional.Lender, holder peer.ID, c cid.Cid) (data []byte, err error) {
 	if holder == p.deps.Self {
 		return p.deps.Node.LocalBlock(ctx, c)
 	}

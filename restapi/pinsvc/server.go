@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 
@@ -224,7 +225,7 @@ func (s *server) remove(w http.ResponseWriter, r *http.Request) {
 
 // discardReplaced unpins the old pins that are kept only until their replacement, next, is complete.
 func (s *server) discardReplaced(ctx context.Context, next api.Cid) error {
-	if replaced, ok := s.replacements.(discarder); ok {
+	if replaced, ok := s.replacements.(optional.Discarder); ok {
 		return replaced.Discard(ctx, next)
 	}
 	return nil

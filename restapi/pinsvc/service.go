@@ -17,12 +17,6 @@ type Replacements interface {
 	Finish(ctx context.Context, old api.Pin, next api.Cid, timeout time.Duration) string
 }
 
-// discarder is implemented by Replacements that can finish a replacement early.
-type discarder interface {
-	// Discard unpins the pins that next replaces.
-	Discard(ctx context.Context, next api.Cid) error
-}
-
 // Service is the cluster as the API uses it.
 type Service interface {
 	// ReadAt waits until local reads have the requested consistency.
