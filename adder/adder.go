@@ -19,11 +19,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/adderseam"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 )
 
 // Destination receives the blocks of one add on one peer. It is not safe for concurrent use.
@@ -51,6 +51,7 @@ type Cluster interface {
 type Deps struct {
 	Self    peer.ID
 	Cluster Cluster
+	Peer    adderseam.Peer // set by the daemon
 	// Open opens a block stream to a peer, which may be Self. The stream fails when ctx is cancelled.
 	Open func(ctx context.Context, to peer.ID) (Destination, error)
 	// Probe returns an error within seconds if another peer is frozen, unreachable or sick, but not if it is
@@ -104,9 +105,10 @@ const maxConcurrentPins = 64
 
 // Adder imports uploads into the cluster. It is safe for concurrent use.
 type Adder struct {
-	deps   Deps
-	config Config
-	budget *share.Pool
+	deps    Deps
+	cluster clusterParts
+	config  Config
+	budget  *share.Pool
 }
 
 // New returns an Adder that imports uploads through deps. Zero fields of config take their defaults.
@@ -132,7 +134,11 @@ func New(deps Deps, config Config) *Adder {
 	if config.MaxMemory <= 0 {
 		config.MaxMemory = defaultMemory(debug.SetMemoryLimit(-1)) // -1 only reads the limit
 	}
-	return &Adder{deps: deps, config: config, budget: cmp.Or(deps.Memory, share.NewMemory(config.MaxMemory))}
+	parts := partsOf(deps.Cluster)
+	if c := deps.Peer.Cluster; c != nil {
+		deps.Cluster, parts = c, clusterParts{c, c, c, c}
+	}
+	return &Adder{deps: deps, cluster: parts, config: config, budget: cmp.Or(deps.Memory, share.NewMemory(config.MaxMemory))}
 }
 
 // Add imports an upload, writes its blocks to the peers that the cluster allocates, and pins its
@@ -228,7 +234,7 @@ func (a *Adder) reserve(ctx context.Context, params api.AddParams) (*reservation
 		return nil, err
 	}
 	request.ChargeBody(bodyFactor, bodyAllowance)
-	memory, batches := &reservation{lease: a.budget.Lease(namespace), request: request, scratch: scratch.From(ctx).For(namespace)}, 2
+	memory, batches := &reservation{lease: a.budget.Lease(namespace), request: request, scratch: a.deps.Peer.Scratch.For(namespace)}, 2
 	if params.OnlyHash {
 		batches = 1
 	}
@@ -294,7 +300,6 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 	if err != nil {
 		return err
 	}
-	cluster, waits := a.deps.Cluster.(writeack.Cluster)
 	for i := range roots {
 		if pinned[roots[i].Cid.Cid] == nil {
 			continue
@@ -305,7 +310,7 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 			root.Allocations = pin.Allocations
 			continue
 		}
-		if !waits || s.plan.params.Local && !pin.RootOnly() && !slices.ContainsFunc(stored, func(id peer.ID) bool { return !pin.AllocatedTo(id) }) {
+		if a.cluster.acks == nil || s.plan.params.Local && !pin.RootOnly() && !slices.ContainsFunc(stored, func(id peer.ID) bool { return !pin.AllocatedTo(id) }) {
 			if len(stored) == 0 { // no destination is known to still have the blocks (INV-KEPT)
 				return api.Errorf(api.CodeUnknownOutcome, "%s is pinned, but its blocks may be lost: every peer that received them "+
 					"restarted or disconnected before the pin was made; add the content again", roots[len(roots)-1].Cid)
@@ -313,7 +318,7 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 			root.Allocations, root.Copies = pin.Allocations, len(stored)
 			continue
 		}
-		result, err := writeack.Await(ctx, cluster,
+		result, err := writeack.Await(ctx, a.cluster.acks,
 			writeack.Write{Pin: pin, Stored: stored, Failed: s.failed(), Bytes: s.written, NoRoom: s.diskFull()})
 		if errors.Is(err, writeack.ErrUnpinned) {
 			return err

@@ -20,12 +20,6 @@ const (
 	maxSameName = 64
 )
 
-// pinLister is a Cluster that lists the pins of a namespace.
-type pinLister interface {
-	pinReader
-	Allocations(context.Context, api.PinFilter) iter.Seq2[api.Pin, error]
-}
-
 // confined reports whether the holders of an add must not show where other namespaces' blocks are. That
 // includes an administrator's add for a customer, who sees the pin.
 func confined(ctx context.Context) bool {
@@ -36,8 +30,8 @@ func confined(ctx context.Context) bool {
 // ownHolders guesses from the caller's pins alone which peers have the blocks that a CAR omits: the holders
 // of its root and of the pins that it links to, or else of the newest pin of its name.
 func (s *sink) ownHolders(ctx context.Context, root cid.Cid, omitted []cid.Cid) []peer.ID {
-	pins, ok := s.adder.deps.Cluster.(pinLister)
-	if !ok {
+	pins := s.adder.cluster.lister
+	if pins == nil {
 		return nil
 	}
 	_, _ = pins.ReadAt(ctx, api.ReadPoint{Consistent: true}) // a stale pinset costs only transfers

@@ -7,6 +7,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/adderseam"
 )
 
 // quota checks an add against its namespace's quota as known on this peer, so that an upload that
@@ -14,14 +15,10 @@ import (
 // applied. A nil quota allows everything.
 type quota struct {
 	deps      Deps
+	reader    adderseam.ConsistentReader // may be nil
 	namespace string
 	pins      bool // the add pins its roots
 	car       bool // the upload may have blocks that its roots do not need
-}
-
-// consistentReader is a Cluster that can wait until the local pinset is current.
-type consistentReader interface {
-	ReadAt(context.Context, api.ReadPoint) (uint64, error)
 }
 
 // quotaOf returns the quota of the caller, or nil if the add is not charged to a namespace.
@@ -30,7 +27,7 @@ func (a *Adder) quotaOf(ctx context.Context, params api.AddParams) *quota {
 	if a.deps.Namespace == nil || namespace == api.DefaultNamespace || params.OnlyHash {
 		return nil
 	}
-	return &quota{deps: a.deps, namespace: namespace, pins: !params.NoPin, car: params.Format == "car"}
+	return &quota{deps: a.deps, reader: a.cluster.reader, namespace: namespace, pins: !params.NoPin, car: params.Format == "car"}
 }
 
 // check fails with api.CodeOverQuota unless the namespace can take that many more bytes and roots.
@@ -39,12 +36,11 @@ func (q *quota) check(ctx context.Context, bytes uint64, roots int) error {
 		return nil
 	}
 	err := q.checkReplica(ctx, bytes, roots)
-	reader, ok := q.deps.Cluster.(consistentReader)
-	if err == nil || !ok {
+	if err == nil || q.reader == nil {
 		return err
 	}
 	// This peer's state may be stale and lack the unpin or new quota that made room. Catch up and check again.
-	if _, err := reader.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil {
+	if _, err := q.reader.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil {
 		return api.Errorf(api.CodeOf(err), "read the quota of namespace %s: %w", q.namespace, err)
 	}
 	return q.checkReplica(ctx, bytes, roots)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 )
 
 // tenant is a world with the namespace acme.
@@ -23,6 +24,7 @@ type tenant struct {
 	*world
 	namespace api.Namespace
 	reserved  uint64
+	scratch   *scratch.Dir
 	current   *api.Namespace // replaces namespace at the next consistent read
 
 	allocatedFor api.Caller // the caller of the last Allocate
@@ -50,8 +52,8 @@ func (w *tenant) Allocate(ctx context.Context, options api.PinOptions) (api.Plac
 }
 
 func (w *tenant) adder() *Adder {
-	a := w.world.adder(Config{})
-	a.deps.Cluster = w
+	a := w.world.adder(Config{}).WithCluster(w)
+	a.deps.Peer.Scratch = w.scratch
 	a.deps.Namespace = func(name string) (api.Namespace, bool) { return w.namespace, name == "acme" }
 	a.deps.Reserved = func(context.Context) uint64 { return w.reserved }
 	return a

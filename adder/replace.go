@@ -140,9 +140,8 @@ func (s *sink) canResend() bool {
 // add that fits nowhere must fail before it is pinned. It is also false if this peer's disk is frozen,
 // because the peer could not follow the fetch.
 func (s *sink) canRefetch() bool {
-	_, waits := s.adder.deps.Cluster.(writeack.Cluster)
 	frozen := slices.ContainsFunc(s.failures, func(f failure) bool { return f.peer == s.adder.deps.Self && errors.Is(f.err, sickness.ErrFrozen) })
-	return waits && !frozen && !s.plan.params.NoPin && !s.diskFull()
+	return s.adder.cluster.acks != nil && !frozen && !s.plan.params.NoPin && !s.diskFull()
 }
 
 // replace reports whether other peers make up for the failed destinations: by fetching from the

@@ -55,7 +55,7 @@ func TestUnresponsiveDestination(t *testing.T) {
 						return ctx.Err()
 					}
 					a := w.adder(Config{BatchBytes: 256 << 10})
-					a.deps.Cluster = withSpares{w, test.spares}
+					a = a.WithCluster(withSpares{w, test.spares})
 					a.deps.Probe = func(ctx context.Context, id peer.ID) error {
 						if id != first || test.responds {
 							return nil
@@ -105,7 +105,7 @@ func TestOnlyDestinationFreezesMidway(t *testing.T) {
 					return ctx.Err()
 				}
 				a := w.adder(Config{BatchBytes: batch, MaxMemory: test.memory})
-				a.deps.Cluster = withSpares{w, []peer.ID{second}}
+				a = a.WithCluster(withSpares{w, []peer.ID{second}})
 				a.deps.Probe = func(_ context.Context, id peer.ID) error {
 					if id == first && frozen() {
 						return api.Errorf(api.CodeUnavailable, "silent")

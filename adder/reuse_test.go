@@ -101,7 +101,8 @@ func (w *reusing) run(content []byte, params api.AddParams) (root api.AddedOutpu
 	w.moved.Store(0)
 	w.asks.Store(0)
 	a, all := w.adder(), []peer.ID{self, first, second, third}
-	a.config.BatchBytes, a.deps.Cluster = 8<<10, w
+	a = a.WithCluster(w)
+	a.config.BatchBytes = 8 << 10
 	a.deps.Reuse = &reuse.Peers{Up: func() []peer.ID { return all }, At: func(id peer.ID) reuse.Peer {
 		return askedPeer{reuse.Server{Node: disk{w.world, id}}, w, id}
 	}}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
@@ -55,7 +54,7 @@ func retryAdvice(pin api.Pin) string {
 }
 
 func (a *Adder) checkSharding() error {
-	if _, waits := a.deps.Cluster.(writeack.Cluster); !waits || a.deps.Operations == nil {
+	if a.cluster.acks == nil || a.deps.Operations == nil {
 		return api.Errorf(api.CodeUnsupported, "sharded adds are not supported")
 	}
 	return nil

@@ -146,7 +146,7 @@ func (w *shardWriter) seal(ctx context.Context) error {
 	}
 	pin.ReplicationFactorMin = min(pin.ReplicationFactorMin, w.options.ReplicationFactorMin) // that of another claim is left to repair
 	write := writeack.Write{Pin: pin, Stored: s.close(), Failed: s.failed(), Bytes: s.written}
-	result, err := writeack.Await(ctx, w.adder.deps.Cluster.(writeack.Cluster), write)
+	result, err := writeack.Await(ctx, w.adder.cluster.acks, write)
 	if err != nil {
 		return notPinned(err)
 	}

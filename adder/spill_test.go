@@ -3,7 +3,6 @@ package adder
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -20,14 +19,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 )
 
-// spilling returns the context of an add in a namespace that soon moves to fs, unless that is nil.
-func spilling(t *testing.T, fs vfs.FS) context.Context {
+// spilling returns a directory with which an add soon moves to fs, unless that is nil.
+func spilling(fs vfs.FS) *scratch.Dir {
 	if fs == nil {
-		return actingIn(t, "acme")
+		return nil
 	}
 	dir := scratch.NewDir(fs, "scratch")
 	dir.Threshold = 20 << 10
-	return scratch.With(actingIn(t, "acme"), dir)
+	return dir
 }
 
 // scattered returns a tree that keeps returning to its directories. Some files have the same content.
@@ -46,8 +45,9 @@ func TestSpillDoesNotChangeAnAdd(t *testing.T) {
 	for _, shardBy := range []string{"", "block", "disabled"} {
 		params, fs := api.NewAddParams(), vfs.NewMem()
 		params.Unixfs.ShardBy, params.Unixfs.ShardAbove = shardBy, 4000
-		run := func(ctx context.Context) (out []api.AddedOutput) {
-			w := newTenant(api.Quota{}, api.NamespaceUsage{})
+		run := func(dir *scratch.Dir) (out []api.AddedOutput) {
+			ctx, w := actingIn(t, "acme"), newTenant(api.Quota{}, api.NamespaceUsage{})
+			w.scratch = dir
 			if err := w.adder().Add(ctx, parts(t, scattered(1000)...), params, func(o api.AddedOutput) error { out = append(out, o); return nil }); err != nil {
 				t.Fatal(err)
 			}
@@ -56,7 +56,7 @@ func TestSpillDoesNotChangeAnAdd(t *testing.T) {
 			}
 			return out
 		}
-		if !reflect.DeepEqual(run(spilling(t, fs)), run(actingIn(t, "acme"))) {
+		if !reflect.DeepEqual(run(spilling(fs)), run(nil)) {
 			t.Errorf("sharded by %q: the outputs differ", shardBy)
 		}
 		if left, err := fs.List("scratch"); len(left) > 0 || err != nil {
@@ -103,9 +103,10 @@ func TestSpilledAdds(t *testing.T) {
 		if c.list[0].name == "car" {
 			params.Format = "car"
 		}
+		w.scratch = spilling(c.fs)
 		a := w.adder()
 		a.config.BatchBytes, a.budget = 1<<10, share.NewMemory(1<<20)
-		err := a.Add(spilling(t, c.fs), parts(t, c.list...), params, func(api.AddedOutput) error { return nil })
+		err := a.Add(actingIn(t, "acme"), parts(t, c.list...), params, func(api.AddedOutput) error { return nil })
 		if err != nil && (api.CodeOf(err) != c.code || len(w.pins) > 0) || err == nil && (c.code != "" || w.pins[0].Cid != want.Cid || w.pins[0].Size != want.Size) {
 			t.Errorf("%s: %v, %d pins", name, err, len(w.pins))
 		}
@@ -113,16 +114,18 @@ func TestSpilledAdds(t *testing.T) {
 }
 
 func TestSpillTakesTheNamespacesShareOfTheDisk(t *testing.T) {
-	ctx, params := spilling(t, vfs.NewMem()), api.NewAddParams()
+	ctx, dir, params := actingIn(t, "acme"), spilling(vfs.NewMem()), api.NewAddParams()
 	params.OnlyHash = true
 	disk := share.NewBytes("disk", 3<<20)
-	scratch.From(ctx).Disk = disk
+	dir.Disk = disk
 	add := func(files int) error {
 		var list []part
 		for i := range files {
 			list = append(list, part{fmt.Sprintf("top/%04000d", i), strings.NewReader("")})
 		}
-		return newTenant(api.Quota{}, api.NamespaceUsage{}).add(ctx, parts(t, list...), params)
+		w := newTenant(api.Quota{}, api.NamespaceUsage{})
+		w.scratch = dir
+		return w.add(ctx, parts(t, list...), params)
 	}
 	if err := add(1000); api.CodeOf(err) != api.CodeTooLarge || disk.Used() > 0 {
 		t.Errorf("more than a share: %v; %d bytes are still charged", err, disk.Used())
@@ -133,7 +136,7 @@ func TestSpillTakesTheNamespacesShareOfTheDisk(t *testing.T) {
 	if err := add(100); api.CodeOf(err) != api.CodeRateLimited {
 		t.Errorf("with its share used up: %v", err)
 	}
-	ctx = scratch.With(actingIn(t, api.DefaultNamespace), scratch.From(ctx))
+	ctx = actingIn(t, api.DefaultNamespace)
 	if err := add(100); err != nil {
 		t.Errorf("in another namespace: %v", err)
 	}
@@ -141,8 +144,8 @@ func TestSpillTakesTheNamespacesShareOfTheDisk(t *testing.T) {
 
 func TestTraversalsOfASpilledGraphAreCharged(t *testing.T) {
 	const width = 10_000
-	ctx := spilling(t, vfs.NewMem())
-	memory := &reservation{lease: share.NewMemory(40 << 10).Lease("acme"), scratch: scratch.From(ctx)}
+	ctx := actingIn(t, "acme")
+	memory := &reservation{lease: share.NewMemory(40 << 10).Lease("acme"), scratch: spilling(vfs.NewMem())}
 	defer memory.close()
 	checker := newLinkChecker(memory)
 	number := func(i int) cid.Cid { return blocks.NewBlock(fmt.Append(nil, i)).Cid() }

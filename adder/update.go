@@ -7,16 +7,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// pinReader is a Cluster that shows the pins of a namespace.
-type pinReader interface {
-	consistentReader
-	AllocationIn(ctx context.Context, namespace string, c api.Cid) (api.Pin, error)
-}
-
 // baseOf returns the caller's pin that an add names with pin-update, or nil.
 func (a *Adder) baseOf(ctx context.Context, params api.AddParams) (*api.Pin, error) {
-	reader, ok := a.deps.Cluster.(pinReader)
-	if !params.PinUpdate.Defined() || !ok {
+	reader := a.cluster.pins
+	if !params.PinUpdate.Defined() || reader == nil {
 		return nil, nil
 	}
 	// The pin may just have been made through another peer.

@@ -19,11 +19,10 @@ func (a *Adder) verify(ctx context.Context, s *sink, pinned *api.PinResult, stor
 	if pin.RootOnly() && pin.Sharding.Erasure != "" { // more holders of the root are no more copies
 		wanted = min(wanted, pin.Sharding.Erasure.Copies())
 	}
-	reader, ok := a.deps.Cluster.(consistentReader)
-	if !ok || a.deps.Reuse == nil || a.deps.Reuse.Pinset == nil || pin.Mode.MaxDepth() >= 0 || s.wroteAll(pin, stored) {
+	if a.cluster.reader == nil || a.deps.Reuse == nil || a.deps.Reuse.Pinset == nil || pin.Mode.MaxDepth() >= 0 || s.wroteAll(pin, stored) {
 		return wanted, nil
 	}
-	if _, err := reader.ReadAt(ctx, api.ReadPoint{Index: pinned.Index}); err != nil {
+	if _, err := a.cluster.reader.ReadAt(ctx, api.ReadPoint{Index: pinned.Index}); err != nil {
 		return 0, err
 	}
 	existing := reuse.Existing{Root: pin.Cid, Namespace: api.CallerOf(ctx).In(), Wanted: wanted, Failed: s.failed(),

@@ -297,6 +297,12 @@ func (c Config) withDetachableCallbacks() (out Config, release func()) {
 			return 0
 		}
 	}
+	if c.Cluster.PacksSmallBlocks != nil {
+		c.Cluster.PacksSmallBlocks = func() bool {
+			config := target.Load()
+			return config != nil && config.Cluster.PacksSmallBlocks()
+		}
+	}
 	c.Turn = func(ctx context.Context, urgent bool) func() {
 		if config := target.Load(); config != nil {
 			return config.Turn(ctx, urgent)

@@ -16,8 +16,8 @@ import (
 	ds "github.com/ipfs/go-datastore"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
+	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -79,14 +79,16 @@ func TestLargeDiskLost(t *testing.T) {
 	n, stop = startStoppable(t, c)
 	takeAway(t, c.Disks[0])
 	awaitLoss := func(n *Node) string {
-		var source packloss.Source
-		for tick := time.Tick(10 * time.Millisecond); source == nil || source.Loss().ID == ""; <-tick {
+		source := trackerseam.StoreOf(n).Losses()
+		for tick := time.Tick(10 * time.Millisecond); ; <-tick {
 			n.CheckDisks()
-			if id, err := n.RepoID(packloss.Ask(ctx, &source)); err != nil || ctx.Err() != nil || id != before {
+			if id, err := n.RepoID(ctx); err != nil || ctx.Err() != nil || id != before {
 				t.Fatalf("the ID was %s, and is %s, %v, %v", before, id, err, ctx.Err())
 			}
+			if id := source.Loss().ID; id != "" {
+				return id
+			}
 		}
-		return source.Loss().ID
 	}
 	first := awaitLoss(n)
 	stop()

@@ -75,13 +75,14 @@ func (g *testGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (g *testGateway) client(t *testing.T, c Config) *Node {
 	server := httptest.NewServer(g)
 	t.Cleanup(server.Close)
+	c.Cluster.Gateways = sourcegateway.List{server.URL}
 	n, err := New(c, testLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
 	ended := make(chan error, 1)
 	go func() {
-		ended <- n.Run(sourcegateway.WithList(t.Context(), sourcegateway.List{server.URL}))
+		ended <- n.Run(t.Context())
 	}()
 	select {
 	case <-n.Ready():

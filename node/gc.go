@@ -44,6 +44,8 @@ func (n *Node) collect(ctx context.Context, report func(api.RepoGCKey), onStale 
 	defer n.config.AfterGC()
 	begun := time.Now()
 	run := &gcRun{node: n, open: o, report: report, marks: newGCMarks(n, o, onStale), markTime: gcMarkTime}
+	n.gc.marks = run.marks
+	defer func() { n.gc.marks = nil }()
 	err = run.sweep(ctx)
 	run.marks.close(err == nil)
 	if err == nil {

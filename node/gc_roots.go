@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/gcwatch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/mark"
 )
@@ -76,14 +75,15 @@ func (m *gcMarks) wantedRoots(ctx context.Context, add func(mark.Root) bool) err
 	if m.wanted == nil {
 		return nil
 	}
-	err := m.wanted(gcwatch.With(ctx, m.keepOnArrival), func(p api.Pin) bool {
+	err := m.wanted(ctx, func(p api.Pin) bool {
 		return add(wantedRoot(p)) && ctx.Err() == nil
 	})
 	return errors.Join(err, ctx.Err())
 }
 
-// keepOnArrival is the gcwatch.Func of a run (INV-SOURCE).
-func (m *gcMarks) keepOnArrival(ctx context.Context, block cid.Cid, pin api.Pin) error {
+// keepOnArrival implements nodeseam.Local.KeepOnArrival (INV-SOURCE).
+func (n *Node) keepOnArrival(ctx context.Context, block cid.Cid, pin api.Pin) error {
+	m := n.gc.marks
 	m.partial.Defer(wantedRoot(pin), block)
 	size, err := m.open.blockSize(ctx, block)
 	if err == nil && size >= 0 { // it came after the caller looked; a read counts as an arrival

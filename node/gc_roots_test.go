@@ -8,7 +8,6 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/gcwatch"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/gendag"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
@@ -32,7 +31,7 @@ func TestGCKeepsOnArrival(t *testing.T) {
 						return nil
 					}
 					listed = true
-					return gcwatch.KeepOnArrival(ctx, inner.Cid(), dataPin(root.Cid()))
+					return r.node.keepOnArrival(ctx, inner.Cid(), dataPin(root.Cid()))
 				})
 				r.start()
 				if when == "lost" {

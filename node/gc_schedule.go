@@ -32,6 +32,7 @@ const (
 type gcScheduler struct {
 	node       *Node
 	running    chan struct{}                     // semaphore: one GC run at a time, scheduled or manual
+	marks      *gcMarks                          // of the run that holds running
 	batchSize  int                               // gcBatchSize, except in tests
 	marksLimit int                               // see mark.Scratch.Limit
 	jitter     func(time.Duration) time.Duration // returns a random duration below its argument

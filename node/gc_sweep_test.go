@@ -60,10 +60,11 @@ func (r *gcRig) start() {
 	id, err := peer.IDFromPrivateKey(key)
 	r.must(err)
 	host := simnode.NewSwarm().Enter(id, multiaddr.StringCast("/memory/1"))
+	r.config.Cluster.Seams = &nodeseam.Seams{FS: r.fs, Key: key, Keys: keystore.NewMemKeystore(),
+		Host: host.Libp2p(), Bitswap: host.Bitswap(), Remind: host.Remind, Limits: r.limits, Opened: func(n nodeseam.Node) { host.Open(n) }}
 	r.node, err = New(r.config, testLogger())
 	r.must(err)
-	ctx, cancel := context.WithCancel(nodeseam.With(r.Context(), &nodeseam.Seams{FS: r.fs, Key: key, Keys: keystore.NewMemKeystore(),
-		Host: host.Libp2p(), Bitswap: host.Bitswap(), Remind: host.Remind, Limits: r.limits, Opened: func(n nodeseam.Node) { host.Open(n) }}))
+	ctx, cancel := context.WithCancel(r.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- r.node.Run(ctx) }()
 	r.stop = cancel

@@ -26,12 +26,12 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
-	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
+	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
@@ -50,6 +50,7 @@ import (
 type Node struct {
 	blockReader
 	userPins
+	storeOffer
 
 	config          Config
 	logger          *slog.Logger
@@ -59,6 +60,7 @@ type Node struct {
 	offline         offlineDetector
 	counters        counters
 	recovery        *blockrepo.Recovery
+	losses          packloss.Source // set before the node is open; nil without packs
 	seams           *nodeseam.Seams // nil except in the simulation
 	pinMu           sync.Mutex      // serializes pin batches
 	descents        chan struct{}   // semaphore that limits concurrent calls of Below to maxDescents
@@ -89,6 +91,9 @@ type Node struct {
 	damageFound chan struct{} // capacity 1
 	mfsChanged  chan struct{} // capacity 1
 }
+
+// storeOffer is embedded under this name so that Node gains no exported field.
+type storeOffer = trackerseam.Offer
 
 // openNode holds everything that exists only while the repository is open.
 type openNode struct {
@@ -132,6 +137,8 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	link := c.Cluster.Local
+	c.Cluster.Local = nil // a closed node must not keep its peer in memory
 	c, detach := c.withDefaults().withDetachableCallbacks()
 	gcLock := gclock.New()
 	memoryLimit := debug.SetMemoryLimit(-1) // -1 only reads the limit
@@ -162,7 +169,11 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		n.relay = relay.New(c.Relay)
 	}
 	n.entities = n.newEntities()
+	n.storeOffer = trackerseam.NewOffer(trackerseam.Store{Packs: scrubbedPacks{&n.ops}, Losses: func() packloss.Source { return n.losses }})
 	n.gc, n.blockReader, n.userPins = newGCScheduler(n), blockReader{&n.ops}, userPins{n}
+	if link != nil {
+		*link = nodeseam.Local{KeepOnArrival: n.keepOnArrival}
+	}
 	return n, nil
 }
 
@@ -191,13 +202,13 @@ var errClosing = api.Errorf(api.CodeUnavailable, "the IPFS node is closing")
 // It may be called only once. If closing exceeds ShutdownTimeout, the error names what hung.
 // It also ends with an error if the block database proves to be corrupt; the next start rebuilds it.
 func (n *Node) Run(ctx context.Context) error {
-	dir, unlock, err := n.prepareRepo(nodeseam.From(ctx))
+	dir, unlock, err := n.prepareRepo()
 	if err != nil {
 		return err
 	}
 	defer unlock()
 	defer n.detachCallbacks()
-	n.gateways = peerfetch.NewGateways(sourcegateway.ListOf(ctx), n.logger)
+	n.gateways = peerfetch.NewGateways(n.config.Cluster.Gateways, n.logger)
 	defer n.gateways.Close()
 	closing, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(errClosing)
@@ -225,8 +236,10 @@ func (n *Node) Run(ctx context.Context) error {
 	filter := worker.Loop("node-pin-filter", func(ctx context.Context) { refreshPinFilter(ctx, o.store, n.logger) })
 	loops.Go(func() { worker.Run(closing, filter) })
 	n.peers.setSelfID(o.core.Identity)
+	if disks := o.store.Disks(); disks != nil {
+		n.losses = lossSource{disks, n}
+	}
 	n.ops.start(o)
-	packscrub.LinkOf(ctx).Packs = scrubbedPacks{&n.ops}
 	loops.Go(func() {
 		if n.restoreMFSRoot(closing, o) {
 			o.mounts.Run(closing, n.config.Mount)
@@ -242,9 +255,9 @@ func (n *Node) Run(ctx context.Context) error {
 	return errors.Join(corrupt, n.ops.close(o, &loops, n.config.ShutdownTimeout, n.logger))
 }
 
-// prepareRepo creates the repository if necessary, locks it and records its disks. seams may be nil.
-func (n *Node) prepareRepo(seams *nodeseam.Seams) (dir *repoDir, unlock func(), err error) {
-	if seams != nil {
+// prepareRepo creates the repository if necessary, locks it and records its disks.
+func (n *Node) prepareRepo() (dir *repoDir, unlock func(), err error) {
+	if seams := n.config.Cluster.Seams; seams != nil {
 		return nil, func() {}, n.useSeams(seams)
 	}
 	if isEmptyFile(n.config.Dir, kuboconfig.DefaultConfigFile) {

@@ -24,7 +24,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/diskformat"
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
@@ -182,7 +181,7 @@ func overlayRepo(ctx context.Context, r repo.Repo, c Config, recovery *blockrepo
 		return nil, nil, errors.Join(fmt.Errorf("open IPFS repository %s: %w", c.Dir, err), r.Close())
 	}
 	store := blockrepo.NewStore(r.Datastore(), sp, corrupt, isSinglePebble(k.Datastore.Spec))
-	store.PackSmallBlocksIf(diskformat.PacksSmallBlocks(ctx))
+	store.PackSmallBlocksIf(c.Cluster.PacksSmallBlocks)
 	return &overlaidRepo{Repo: r, config: k, store: store, keys: syncedKeystore{r.Keystore(), r.Path()}}, sp, nil
 }
 

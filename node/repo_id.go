@@ -18,7 +18,6 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
@@ -32,9 +31,6 @@ func (n *Node) RepoID(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer done()
-	if disks := o.store.Disks(); disks != nil {
-		packloss.Offer(ctx, lossSource{disks, n})
-	}
 	return o.repoID, o.dir.check()
 }
 

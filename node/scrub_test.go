@@ -27,6 +27,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/testing/countfs"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/gendag"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/simnode"
+	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 )
@@ -111,7 +112,7 @@ type scrubRig struct {
 	dir     string
 	disks   []string
 	limits  nodeseam.Limits
-	link    packscrub.Link
+	store   trackerseam.Store // of the running node
 	pins    fixedPinset
 	node    *Node
 	tracker *pintracker.Tracker
@@ -127,7 +128,7 @@ func (r *scrubRig) must(err error) {
 }
 
 func (r *scrubRig) run(run func(context.Context) error) (stop func()) {
-	ctx, cancel := context.WithCancel(packscrub.WithLink(r.Context(), &r.link))
+	ctx, cancel := context.WithCancel(r.Context())
 	done := make(chan error, 1)
 	go func() { done <- run(ctx) }()
 	return func() { cancel(); r.must(<-done) }
@@ -141,9 +142,9 @@ func (r *scrubRig) startNode() (stop func()) {
 	host := simnode.NewSwarm().Enter(id, multiaddr.StringCast("/memory/1"))
 	seams := &nodeseam.Seams{FS: r.fs, Key: key, Keys: keystore.NewMemKeystore(), Host: host.Libp2p(), Bitswap: host.Bitswap(),
 		Remind: host.Remind, Limits: r.limits, Opened: func(n nodeseam.Node) { host.Open(n) }}
-	r.node, err = New(Config{Dir: filepath.Join(r.dir, "ipfs"), Disks: r.disks, GCPeriod: -1}, testLogger())
+	r.node, err = New(Config{Dir: filepath.Join(r.dir, "ipfs"), Disks: r.disks, GCPeriod: -1, Cluster: nodeseam.Cluster{Seams: seams}}, testLogger())
 	r.must(err)
-	stop = r.run(func(ctx context.Context) error { return r.node.Run(nodeseam.With(ctx, seams)) })
+	r.store, stop = trackerseam.StoreOf(r.node), r.run(r.node.Run)
 	select {
 	case <-r.node.Ready():
 	case <-time.After(time.Minute):
@@ -155,7 +156,7 @@ func (r *scrubRig) startNode() (stop func()) {
 // withScrubRig pins files of the given shape, whose seeds count from 0, and finishes their packs.
 func withScrubRig(t *testing.T, limits nodeseam.Limits, files int, shape gendag.File, test func(*scrubRig)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &scrubRig{T: t, dir: t.TempDir(), limits: limits, link: packscrub.Link{DefaultRate: true}, fs: &spindles{arms: map[string]chan struct{}{}}}
+		r := &scrubRig{T: t, dir: t.TempDir(), limits: limits, fs: &spindles{arms: map[string]chan struct{}{}}}
 		for i := range 3 {
 			disk := filepath.Join(r.dir, fmt.Sprint("pebbleds-disk", i)) // a name that flip finds
 			r.must(vfs.Default.MkdirAll(disk, 0o700))
@@ -182,7 +183,7 @@ func withScrubRig(t *testing.T, limits nodeseam.Limits, files int, shape gendag.
 func (r *scrubRig) startTracker() (stop func()) {
 	var err error
 	r.tracker, err = pintracker.New(pintracker.Config{Self: "self", ScrubEvery: -1},
-		pintracker.Deps{Source: r.pins, Node: r.node, Dir: filepath.Join(r.dir, "tracker")})
+		pintracker.Deps{Source: r.pins, Node: r.node, Peer: &trackerseam.Peer{Store: r.store, DefaultScrubRate: true}, Dir: filepath.Join(r.dir, "tracker")})
 	r.must(err)
 	end := r.run(r.tracker.Run)
 	r.until(func() bool { return r.status().Held.Pins == uint64(len(r.pins)) })
@@ -276,7 +277,7 @@ func TestScaleScrubRate(t *testing.T) {
 		}
 		stopReads()
 		stop()
-		r.link.Packs = nil
+		r.store.Packs = nil
 		defer r.startTracker()()
 		share("block by block")
 	})
@@ -301,7 +302,7 @@ func TestScrubFindsLosses(t *testing.T) {
 func TestScrubReportsCorruptionAtOnce(t *testing.T) {
 	shape := gendag.File{Leaves: 4, LeafBytes: 64 << 10}
 	withScrubRig(t, nodeseam.Limits{PackBytes: 128 << 10}, 4, shape, func(r *scrubRig) {
-		r.link.Packs = lingeringPacks{r.link.Packs}
+		r.store.Packs = lingeringPacks{r.store.Packs}
 		defer r.startTracker()()
 		flip(r.T, r.dir, "car", shape.Leaf(1).RawData())
 		if result := r.scrub(); result.PinsLost != 1 || result.Read.Pins != 3 {

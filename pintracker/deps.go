@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 )
 
 // Source is the replicated pinset, which says what this peer should have pinned. If it also has
@@ -104,8 +105,9 @@ type Deps struct {
 
 	Source  Source
 	Node    Node
-	Updater Updater // if nil, an updated pin is fetched like any other
-	Holders Holders // if nil, no holders are known
+	Peer    *trackerseam.Peer // set by the daemon
+	Updater Updater           // if nil, an updated pin is fetched like any other
+	Holders Holders           // if nil, no holders are known
 	// Released is called before a pin that moved to other peers is unpinned. If nil, the pin is
 	// unpinned at once.
 	Released Released
@@ -130,7 +132,22 @@ type Deps struct {
 	Wall     func() time.Time // wall clock, which may jump; default time.Now
 }
 
+// peerOf adapts the dependencies of a program that was written against a release.
+func peerOf(source Source, node Node) *trackerseam.Peer {
+	var out trackerseam.Peer
+	if claims, ok := source.(claimSource); ok {
+		out.ClaimsOn = claims.ClaimsOn
+	}
+	if embedded, ok := node.(trackerseam.Node); ok {
+		out.Store.Losses = trackerseam.StoreOf(embedded).Losses
+	}
+	return &out
+}
+
 func (d *Deps) setDefaults() {
+	if d.Peer == nil {
+		d.Peer = peerOf(d.Source, d.Node)
+	}
 	if d.FS == nil {
 		d.FS = vfs.Default
 	}

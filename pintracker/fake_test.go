@@ -19,7 +19,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
+	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -158,6 +158,8 @@ func (s *fakeSource) notify() {
 
 // fakeNode is an in-memory node. Its pins survive crashes of the tracker.
 type fakeNode struct {
+	trackerseam.Offer
+
 	mu         sync.Mutex
 	pins       map[string]api.PinMode
 	left       map[string]bool // converted to user pins
@@ -169,7 +171,6 @@ type fakeNode struct {
 	unpinErr   func(cid.Cid) error
 	pinTakes   time.Duration
 	repoID     string
-	losses     packloss.Source       // may be nil
 	away       error                 // why the node is unavailable
 	missing    func(api.Pin) cid.Cid // returns the first missing block; may be nil
 	checked    map[string]int        // count per CID
@@ -184,8 +185,7 @@ func newNode() *fakeNode {
 		checked: map[string]int{}, damage: make(chan struct{}, 1)}
 }
 
-func (n *fakeNode) RepoID(ctx context.Context) (string, error) {
-	packloss.Offer(ctx, n.losses)
+func (n *fakeNode) RepoID(context.Context) (string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.repoID, n.away

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
+	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
@@ -67,7 +68,7 @@ func (r *rig) startWithLosses(pins int) *fakeLosses {
 		r.source.pin(nthCid(i), api.ModeRecursive, "", self)
 		f.damaged[nthCid(i)] = i%3 == 0
 	}
-	r.node.losses = f
+	r.node.Offer = trackerseam.NewOffer(trackerseam.Store{Losses: func() packloss.Source { return f }})
 	r.start()
 	settle()
 	return f

@@ -38,6 +38,7 @@ type repoCheck struct {
 	node       Repository
 	scrubber   *scrub.Scrubber
 	lossSearch *scrub.LossSearch
+	losses     func() packloss.Source // may be nil
 	logger     *slog.Logger
 
 	verified chan struct{} // closed once the repository is verified
@@ -67,18 +68,18 @@ func (r *repoCheck) readVerified(read func() ([]store.Entry, error)) ([]store.En
 // restored backup has the same ID but lacks some. If that check exceeds startupCheckTime, verify
 // returns the key after which it must continue in the background.
 func (r *repoCheck) verify(ctx context.Context) (rest *string, err error) {
-	var losses packloss.Source
-	asking := packloss.Ask(ctx, &losses)
-	id, err := r.node.RepoID(asking)
-	for ; err != nil; id, err = r.node.RepoID(asking) {
+	id, err := r.node.RepoID(ctx)
+	for ; err != nil; id, err = r.node.RepoID(ctx) {
 		worker.Report(ctx, fmt.Errorf("read the IPFS repository ID: %w", err))
 		r.logger.Warn("cannot read the IPFS repository ID", "err", err, "next_try", nodePollInterval)
 		if !backoff.Sleep(ctx, nodePollInterval) {
 			return nil, nil
 		}
 	}
-	if err := r.lossSearch.Attach(losses); err != nil {
-		return nil, err
+	if r.losses != nil {
+		if err := r.lossSearch.Attach(r.losses()); err != nil {
+			return nil, err
+		}
 	}
 	records := r.pinned.store
 	known, err := records.Meta(store.MetaRepoID)

@@ -99,16 +99,14 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 		outcomes: newOutcomes(cfg.Self, deps.Events), toFetch: newSignal(), toUnpin: newSignal(), toDiff: newSignal(), toSync: newSignal(),
 		policy: record.Policy{RetryMin: cfg.RetryMin, RetryMax: cfg.RetryMax, DeadDelay: cfg.DeadDelay,
 			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPinAge, Rand: cfg.Rand, Self: cfg.Self, OneLane: records.OldLayout,
-			NamespaceLanes: deps.NamespaceLanes},
+			NamespaceLanes: deps.NamespaceLanes, ClaimsOn: deps.Peer.ClaimsOn},
 		ops: map[string]*op{}}
 	r.policy.Ahead = r.clock.ahead
-	if source, ok := deps.Source.(claimSource); ok {
-		r.policy.ClaimsOn = source.ClaimsOn
-	}
 	pinned := pinnedRecords{reconciler: r, logger: deps.Logger}
 	// A lost disk can affect millions of pins, so they are not logged one by one.
 	lossSearch := scrub.NewLossSearch(lossRecords{pinnedRecords{r, slog.New(slog.DiscardHandler)}}, deps.Node, deps.Logger)
-	scrubber := scrub.New(scrub.Config{Every: cfg.ScrubEvery, Bytes: cfg.ScrubBytes}, pinned, lossSearch.CorruptOnly(), deps.Logger)
+	scrubber := scrub.New(scrub.Config{Every: cfg.ScrubEvery, Bytes: cfg.ScrubBytes, Packs: deps.Peer.Store.Packs, DefaultRate: deps.Peer.DefaultScrubRate},
+		pinned, lossSearch.CorruptOnly(), deps.Logger)
 	r.onRepeated, r.onRepaired, r.onPinned = scrubber.Repeated, scrubber.Repaired, scrubber.Fetched
 	workers := workersFor(cfg, deps.Held)
 	outage := &nodeOutage{node: deps.Node}
@@ -119,8 +117,9 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 		measureSharded: deps.MeasureSharded, unmeasured: make(chan api.Pin, maxUnmeasured)}
 	return &Tracker{
 		maxPinSize: cfg.PinMost, reconciler: r, scrubber: scrubber, workers: workers, pinner: pinner,
-		repoCheck: &repoCheck{pinned: pinned, node: deps.Node, scrubber: scrubber, lossSearch: lossSearch, logger: deps.Logger, verified: make(chan struct{})},
-		follower:  &follower{reconciler: r, source: deps.Source, logger: deps.Logger, wake: r.toDiff},
+		repoCheck: &repoCheck{pinned: pinned, node: deps.Node, scrubber: scrubber, lossSearch: lossSearch, losses: deps.Peer.Store.Losses,
+			logger: deps.Logger, verified: make(chan struct{})},
+		follower: &follower{reconciler: r, source: deps.Source, logger: deps.Logger, wake: r.toDiff},
 		fetcher: &fetcher{reconciler: r, node: deps.Node, updater: deps.Updater, holders: deps.Holders, workers: workers,
 			pinner: pinner, shallow: shallow, outage: outage, wake: r.toFetch},
 		unpinner:  unpinner,

@@ -28,6 +28,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alertlog"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/eventfeed"
@@ -52,8 +53,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
+	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 	"github.com/holdfast-ipfs/holdfast/internal/util/fdlimit"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/monitor"
@@ -103,7 +104,7 @@ type Daemon struct {
 	emptyPinset   bool   // the pinset had applied nothing at startup
 	log           *consensus.Log
 	tracker       *pintracker.Tracker
-	scrubLink     packscrub.Link
+	trackerSeam   *trackerseam.Peer
 	declines      *capacity.Declines
 	hasher        *confirm.Hasher
 	monitor       *monitor.Monitor
@@ -122,6 +123,7 @@ type Daemon struct {
 	checker       *divergence.Checker
 	files         *files.Keeper
 	gc            gc.Coordinator
+	localNode     nodeseam.Local // empty unless the node is embedded
 	schedule      *schedule.Scheduler
 	alerts        *alertlog.History
 	alertSources  []func() []api.Condition // all are added before the cluster runs

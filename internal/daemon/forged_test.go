@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -21,6 +22,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/shard/index"
 	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // fakeHolders all have a root with some leaves. The first one queried for the forged block always
@@ -94,6 +96,10 @@ func startFetcher(t *testing.T, h *fakeHolders, count int) (Node, []peer.AddrInf
 	}
 	d := &Daemon{health: sickness.NewLocal(), opts: Options{Peer: datadir.Peer{Dir: t.TempDir()}, Config: effective.Config, Logger: slog.New(slog.DiscardHandler)},
 		shardIndex: new(index.Index)}
+	if d.state, err = state.OpenKnowing(vfs.NewMem(), "state", state.CommandVersion); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = d.state.Close() })
 	n, err := d.openEmbeddedNode(others)
 	if err != nil {
 		t.Fatal(err)

@@ -207,7 +207,7 @@ func (d *Daemon) openHandlers() {
 		d.auth.SetDirectory(tokenDirectory{d.state, d.cluster, d.log})
 	}
 	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, OverQuota: d.metrics.OverQuota, Wall: d.now, Unused: naming.IsUnused, IsIndex: mirror.IsIndex})
-	adder := measuredAdder{d.adder, d.metrics, d.scratch}
+	adder := measuredAdder{d.adder, d.metrics}
 	rest := restapi.New(service, adder, restapi.Config{
 		Publications: d.publisher(),
 		Operations:   d.endpoints,

@@ -80,7 +80,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		Lend: func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 			return sources().FromNode(ctx, node, wanted)
 		},
-		Cluster:            nodeseam.Cluster{Announce: c.ClusterAnnounce, Health: d.health.Peers},
+		Cluster:            d.nodeCluster(),
 		Nearby:             func() []peer.ID { return sources().NearbyNodes() },
 		Elsewhere:          func() contract.Reading { return readSessions(sources())() },
 		Relay:              d.shardIndex,
@@ -105,6 +105,17 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		Denied:             d.denied,
 		MaxConnections:     d.fds.IPFS,
 	}, o.Logger.With("part", "node"))
+}
+
+func (d *Daemon) nodeCluster() nodeseam.Cluster {
+	return nodeseam.Cluster{
+		Announce:         d.opts.Config.ClusterAnnounce,
+		Health:           d.health.Peers,
+		Gateways:         sourceGatewaysOf(d.opts.Config),
+		PacksSmallBlocks: func() bool { return d.state.Version() >= api.PromisesSince },
+		Seams:            d.seams.Embedded,
+		Local:            &d.localNode,
+	}
 }
 
 func (d *Daemon) openNodeDenylists(repository string) error {

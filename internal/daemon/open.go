@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/consensus/libp2ptransport"
+	"github.com/holdfast-ipfs/holdfast/internal/adderseam"
 	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/content/upload"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
@@ -171,9 +172,11 @@ func (d *Daemon) openTracker(g *worker.Group) (err error) {
 	orphans, _ := d.node.(pintracker.Strays)  // nil for an external node, whose pins may belong to others
 	updater, _ := d.node.(pintracker.Updater) // nil for an external node, which walks the complete DAG
 	roots := d.rootHolder()
+	d.trackerSeam = d.trackerPeer()
 	d.tracker, err = pintracker.New(d.trackerConfig(), d.tracedFetches(pintracker.Deps{
 		Source:  d.state,
 		Node:    roots,
+		Peer:    d.trackerSeam,
 		Updater: updater,
 		Holders: func(pin api.Pin) []peer.AddrInfo {
 			others := d.monitor.ViewOf(func(id peer.ID) bool { return id != d.ID() && pin.AllocatedTo(id) })
@@ -388,9 +391,34 @@ func (d *Daemon) openAdder() (err error) {
 		return err
 	}
 	d.unpinned = d.newUnpinned()
-	d.adder = adder.New(adder.Deps{
+	d.adder = d.newAdder(d.cluster)
+	d.uploads, err = upload.Open(upload.Deps{
+		Self:    d.ID(),
+		Members: d.members,
+		View:    d.monitor.Lookup,
+		Remote:  d.remote,
+		FS:      d.seams.FS,
+		Dir:     filepath.Join(d.opts.Dir, "uploads"),
+		Cluster: d.cluster,
+		Pinset:  d.state,
+		Adder:   measuredAdder{d.adder, d.metrics},
+		Parse:   func(query string) (api.AddParams, error) { return restapi.ParseAddQueryAt(query, d.now()) },
+		Wall:    d.now,
+		Logger:  d.loggerFor("upload"),
+
+		DiskSpace:      d.simulatedSpace(),
+		CheckClock:     d.cluster.CheckClock,
+		CredentialTime: d.cluster.CredentialTime,
+		Unresponsive:   d.unresponsive,
+	})
+	return err
+}
+
+// newAdder returns an adder that allocates and pins through a cluster. All share the peer's limits.
+func (d *Daemon) newAdder(through adderseam.Cluster) *adder.Adder {
+	return adder.New(adder.Deps{
 		Self:       d.ID(),
-		Cluster:    d.cluster,
+		Peer:       adderseam.Peer{Cluster: through, Scratch: d.scratch},
 		Open:       d.openDestination,
 		Probe:      d.probe,
 		Lease:      d.node.Lease,
@@ -406,26 +434,6 @@ func (d *Daemon) openAdder() (err error) {
 		Logger:     d.loggerFor("adder"),
 		Wall:       d.now,
 	}, adder.Config{})
-	d.uploads, err = upload.Open(upload.Deps{
-		Self:    d.ID(),
-		Members: d.members,
-		View:    d.monitor.Lookup,
-		Remote:  d.remote,
-		FS:      d.seams.FS,
-		Dir:     filepath.Join(d.opts.Dir, "uploads"),
-		Cluster: d.cluster,
-		Pinset:  d.state,
-		Adder:   measuredAdder{d.adder, d.metrics, d.scratch},
-		Parse:   func(query string) (api.AddParams, error) { return restapi.ParseAddQueryAt(query, d.now()) },
-		Wall:    d.now,
-		Logger:  d.loggerFor("upload"),
-
-		DiskSpace:      d.simulatedSpace(),
-		CheckClock:     d.cluster.CheckClock,
-		CredentialTime: d.cluster.CredentialTime,
-		Unresponsive:   d.unresponsive,
-	})
-	return err
 }
 
 func (d *Daemon) initGC() {
@@ -445,6 +453,7 @@ func (d *Daemon) initGC() {
 		External:  d.opts.Config.IPFSNode != "",
 		MayDelete: d.checker.MayDelete,
 		OnKept:    d.noteGarbage,
+		Watch:     d.localNode.KeepOnArrival,
 		Wall:      d.seams.Wall,
 	})
 	d.alertSources = append(d.alertSources, d.gc.Conditions)

@@ -2,16 +2,19 @@ package daemon
 
 import (
 	"cmp"
-	"context"
 
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
+	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
+	"github.com/holdfast-ipfs/holdfast/node"
 )
 
-// runTracker runs the tracker, whose scrub reads the packs of an embedded node. The node must be ready.
-func (d *Daemon) runTracker(ctx context.Context) error {
-	d.scrubLink.DefaultRate = hasDefaultScrubRate(d.settings.InUse())
-	return d.tracker.Run(packscrub.WithLink(ctx, &d.scrubLink))
+// trackerPeer gives the tracker the claims, and the packs of an embedded node for its scrub and its search for lost blocks.
+func (d *Daemon) trackerPeer() *trackerseam.Peer {
+	out := &trackerseam.Peer{ClaimsOn: d.state.ClaimsOn, DefaultScrubRate: hasDefaultScrubRate(d.settings.InUse())}
+	if embedded, is := d.node.(*node.Node); is {
+		out.Store = trackerseam.StoreOf(embedded)
+	}
+	return out
 }
 
 // hasDefaultScrubRate reports whether scrub.bytes_per_second is unset. sources may be nil.

@@ -9,16 +9,12 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/files"
-	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
-	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alertlog"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/peering"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/diskformat"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node"
 )
@@ -87,11 +83,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 // startCore starts the components that must run even while the pinset is being replaced because it
 // differs from the cluster's.
 func (d *Daemon) startCore(g *worker.Group) error {
-	g.Start("node", func(ctx context.Context) error {
-		ctx = diskformat.With(ctx, d.state)
-		ctx = sourcegateway.WithList(ctx, sourceGatewaysOf(d.opts.Config))
-		return d.node.Run(packscrub.WithLink(nodeseam.With(ctx, d.seams.Embedded), &d.scrubLink))
-	})
+	g.Start("node", d.node.Run)
 	g.Start("log", d.log.Run)
 	if d.host != nil {
 		hints, err := swarm.NewHints(d.opts.Config.PeerAddresses, d.host, d.trust, d.logger)
@@ -170,6 +162,6 @@ func (d *Daemon) startPinsetUsers(g *worker.Group) {
 	g.Go(worker.Loop("shard-index", d.shardIndex.Run).After(d.node.Ready()))
 	g.Go(worker.Loop("shard-conversions", d.shardBuilder().Run).After(d.node.Ready()))
 	g.Start("GC guards", d.gc.Run)
-	g.Go(worker.Essential("tracker", d.runTracker).After(d.node.Ready()))
+	g.Go(worker.Essential("tracker", d.tracker.Run).After(d.node.Ready()))
 	g.Go(worker.Loop("traffic", d.served.outbox.Run))
 }

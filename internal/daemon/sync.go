@@ -20,7 +20,7 @@ func (d *Daemon) syncOperations() []operation.Binding {
 		return d.contentReader(tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, Wall: d.now}))
 	})
 	service := versions.Service{Cluster: d.cluster, Pinset: d.state, Wall: d.now, Adder: func(options api.PinOptions, pin versions.PinFunc) versions.Adder {
-		return measuredAdder{d.adder.WithCluster(syncCluster{d.cluster, options, pin}), d.metrics, d.scratch}
+		return measuredAdder{d.newAdder(syncCluster{d.cluster, options, pin}), d.metrics}
 	}}
 	return append(service.Bindings(), ops.SyncLinks.Bind(func(ctx context.Context, r ops.SyncLinksRequest) iter.Seq2[api.BlockLinks, error] {
 		return reader().Links(ctx, r.Root, strings.Fields(string(r.Positions)))

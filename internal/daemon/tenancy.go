@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/telemetry"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -33,16 +32,14 @@ func (t tokenDirectory) Staleness() time.Duration {
 	return math.MaxInt64 // Raft is not running, or has never heard from a leader
 }
 
-// measuredAdder is an Adder that counts in a metric the adds that a namespace's quota refuses. It also
-// gives them their directory for temporary files.
+// measuredAdder is an Adder that counts in a metric the adds that a namespace's quota refuses.
 type measuredAdder struct {
 	*adder.Adder
 	metrics *telemetry.Metrics
-	scratch *scratch.Dir
 }
 
 func (m measuredAdder) Add(ctx context.Context, body *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error {
-	err := m.Adder.Add(scratch.With(ctx, m.scratch), body, params, emit)
+	err := m.Adder.Add(ctx, body, params, emit)
 	if api.CodeOf(err) == api.CodeOverQuota {
 		m.metrics.OverQuota()
 	}

@@ -1,6 +1,7 @@
 package nodeseam
 
 import (
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
@@ -12,4 +13,13 @@ type Cluster struct {
 	Announce mesh.Announced
 	// Health says which members to avoid, and is told of failed requests to them.
 	Health *sickness.Table
+	// Gateways are the sources of the blocks that no peer has.
+	Gateways sourcegateway.List
+	// PacksSmallBlocks reports whether small blocks may be stored in packs. Earlier releases read those but
+	// cannot replace a corrupt one, so that waits until a rollback is ruled out. If it is nil, they may.
+	PacksSmallBlocks func() bool
+	// Seams is nil except in the simulation.
+	Seams *Seams
+	// Local is filled in when the node is created.
+	Local *Local
 }

@@ -59,16 +59,3 @@ type Node interface {
 	// Intact reports whether a block is stored and matches its CID. It does not record corruption.
 	Intact(context.Context, cid.Cid) bool
 }
-
-type contextKey struct{}
-
-// With returns a context that makes Node.Run use s. s may be nil.
-func With(ctx context.Context, s *Seams) context.Context {
-	return context.WithValue(ctx, contextKey{}, s)
-}
-
-// From returns the seams in ctx, or nil.
-func From(ctx context.Context) *Seams {
-	s, _ := ctx.Value(contextKey{}).(*Seams)
-	return s
-}

@@ -1,7 +1,6 @@
 package sourcegateway
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -81,17 +80,4 @@ func Parse(text string) (*url.URL, error) {
 	}
 	at.Path, at.RawPath = prefix+"ipfs/", ""
 	return at, nil
-}
-
-type listKey struct{}
-
-// WithList returns a context that makes Node.Run fetch from the listed gateways.
-func WithList(ctx context.Context, list List) context.Context {
-	return context.WithValue(ctx, listKey{}, list)
-}
-
-// ListOf returns the list in ctx, or nil.
-func ListOf(ctx context.Context) List {
-	list, _ := ctx.Value(listKey{}).(List)
-	return list
 }

@@ -10,20 +10,19 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/gcwatch"
 )
 
 // awaited lists the roots, and returns the block that each DAG waits for, and the number of DAGs that are kept at once.
 func (g *guarded) awaited(list *Roots) (blocks map[string]api.Cid, kept int) {
 	blocks = map[string]api.Cid{}
-	ctx := gcwatch.With(g.Context(), func(_ context.Context, block cid.Cid, pin api.Pin) error {
+	list.deps.Watch = func(_ context.Context, block cid.Cid, pin api.Pin) error {
 		if pin.Mode != api.ModeRecursive {
 			return fmt.Errorf("the mode is %s", pin.Mode)
 		}
 		blocks[g.names[pin.Cid]] = api.NewCid(block)
 		return nil
-	})
-	if err := list.Each(ctx, func(api.Pin) bool { kept++; return true }); err != nil {
+	}
+	if err := list.Each(g.Context(), func(api.Pin) bool { kept++; return true }); err != nil {
 		g.Fatal(err)
 	}
 	return blocks, kept

@@ -42,6 +42,7 @@ type CoordinatorDeps struct {
 	MayDelete func(context.Context) error // fails if the pinset may have diverged
 	OnKept    func()                      // called when content is kept that can become garbage without a local unpin
 	Wall      func() time.Time
+	Watch     Watch // see Deps
 }
 
 // Coordinator tells a peer's node, tracker and cluster API when GC may run and what it must keep.
@@ -144,6 +145,7 @@ func (c *Coordinator) Roots() contract.Wanted {
 		Cluster: d.Cluster,
 		Node:    d.Node,
 		Unpins:  c.guard,
+		Watch:   d.Watch,
 		OnKept:  d.OnKept,
 		Logger:  d.Logger,
 	})

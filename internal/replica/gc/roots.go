@@ -68,6 +68,7 @@ type Deps struct {
 	Cluster Cluster
 	Node    Node
 	Unpins  Unpins
+	Watch   Watch // nil if the node stores no blocks during its GC
 	// OnKept is called when content is kept that can become garbage without a local unpin.
 	OnKept func()
 	Logger *slog.Logger
@@ -183,7 +184,7 @@ func (r *Roots) pinned(ctx context.Context, keep func(api.Pin) bool) error {
 		if err != nil {
 			return err
 		}
-		others.arrivals = arrivals{incomplete: incomplete, spare: r.spareWatches}
+		others.arrivals = arrivals{watch: r.deps.Watch, incomplete: incomplete, spare: r.spareWatches}
 	}
 	for pin, err := range pins {
 		more := true

@@ -46,21 +46,6 @@ type Source interface {
 	Corrupt() []cid.Cid
 }
 
-type contextKey struct{}
-
-// Ask returns a context for a node's RepoID, which sets *into if the node is a Source. Unlike an optional
-// method, the question passes through the node's wrappers.
-func Ask(ctx context.Context, into *Source) context.Context {
-	return context.WithValue(ctx, contextKey{}, into)
-}
-
-// Offer answers Ask, if ctx comes from it.
-func Offer(ctx context.Context, source Source) {
-	if into, asked := ctx.Value(contextKey{}).(*Source); asked {
-		*into = source
-	}
-}
-
 // AlertSubject is the subject of the alert api.AlertPinsLost while a peer's State is open.
 const AlertSubject = "search"
 

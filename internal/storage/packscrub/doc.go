@@ -1,3 +1,3 @@
-// Package packscrub connects the tracker's full scrub to the packs of the embedded node. Its values
-// travel in contexts, so that neither package exports them.
+// Package packscrub connects the tracker's full scrub to the packs of the embedded node. It is internal
+// so that neither package exports any of it.
 package packscrub

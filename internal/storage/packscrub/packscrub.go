@@ -35,28 +35,6 @@ type Pass struct {
 // keep its disk busy by reading ahead.
 type Pace func(ctx context.Context, bytes uint64) (idle bool, err error)
 
-// Link is given to the Run methods of both the node and the tracker.
-type Link struct {
-	Packs Packs // set by the embedded node before it is ready; otherwise nil
-	// DefaultRate means that the operator has set no rate limit. The default does not apply to a node with packs.
-	DefaultRate bool
-}
-
-type linkKey struct{}
-
-// WithLink returns a context that carries l.
-func WithLink(ctx context.Context, l *Link) context.Context {
-	return context.WithValue(ctx, linkKey{}, l)
-}
-
-// LinkOf returns the link in ctx, or a new one that connects nothing.
-func LinkOf(ctx context.Context) *Link {
-	if l, ok := ctx.Value(linkKey{}).(*Link); ok {
-		return l
-	}
-	return &Link{}
-}
-
 // Check makes the node's check of a pin part of a full scrub: leaves in the packs that the round has
 // verified are looked up instead of read. It is not safe for concurrent use.
 type Check struct {

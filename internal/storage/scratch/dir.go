@@ -2,7 +2,6 @@ package scratch
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"sync/atomic"
 
@@ -66,17 +65,4 @@ func (d *Dir) Memory(memory int) int {
 		return d.Threshold
 	}
 	return memory
-}
-
-type contextKey struct{}
-
-// With returns a context that carries d, for packages whose exported API cannot.
-func With(ctx context.Context, d *Dir) context.Context {
-	return context.WithValue(ctx, contextKey{}, d)
-}
-
-// From returns the Dir in ctx, or nil.
-func From(ctx context.Context) *Dir {
-	d, _ := ctx.Value(contextKey{}).(*Dir)
-	return d
 }

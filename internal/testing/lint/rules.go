@@ -22,6 +22,7 @@ var Rules = []Rule{
 	{"package-doc", checkPackageDocs},
 	{"unfinished", checkMarks},
 	{"context-field", checkContextFields},
+	{"context-key", checkContextKeys},
 	{"caller", checkCallers},
 	{"logger", checkLoggers},
 	{"error-text", checkErrorTexts},

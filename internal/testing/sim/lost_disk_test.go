@@ -124,11 +124,11 @@ func (p *diskPeer) startNode(ctx context.Context, limits nodeseam.Limits) {
 	id, err := peer.IDFromPrivateKey(self.Key)
 	p.must(err)
 	host := simnode.NewSwarm().Enter(id, multiaddr.StringCast("/memory/1"))
-	p.Node, err = node.New(node.Config{Dir: filepath.Join(dir, "ipfs"), Disks: p.disks, GCPeriod: -1}, nil)
-	p.must(err)
 	seams := &nodeseam.Seams{FS: nodeFS{p.fs, new(atomic.Bool)}, Key: self.Key, Keys: keystore.NewMemKeystore(), Host: host.Libp2p(),
 		Bitswap: host.Bitswap(), Remind: host.Remind, Limits: limits, Opened: func(n nodeseam.Node) { host.Open(n) }}
-	p.running.Go(func() error { return p.Run(nodeseam.With(ctx, seams)) })
+	p.Node, err = node.New(node.Config{Dir: filepath.Join(dir, "ipfs"), Disks: p.disks, GCPeriod: -1, Cluster: nodeseam.Cluster{Seams: seams}}, nil)
+	p.must(err)
+	p.running.Go(func() error { return p.Run(ctx) })
 	select {
 	case <-p.Ready():
 	case <-time.After(time.Minute):

@@ -194,8 +194,8 @@ func (s *Scrubber) scrubRemaining(ctx context.Context) error {
 			return err
 		}
 		if len(page) == 0 {
-			if s.link.Packs != nil {
-				s.link.Packs.EndRound(ctx)
+			if s.cfg.Packs != nil {
+				s.cfg.Packs.EndRound(ctx)
 			}
 			return s.progress.endRound(ctx)
 		}

@@ -27,13 +27,13 @@ func (p packProgress) fraction() float64 { return min(1, float64(p.Done)/float64
 // scrubPacks has the node read the packs that the round has not read yet. It gives up after maxAttempts
 // that made no progress, because the checks of the pins read whatever it leaves.
 func (s *Scrubber) scrubPacks(ctx context.Context, r round) {
-	if s.link.Packs == nil {
+	if s.cfg.Packs == nil {
 		return
 	}
 	pass := &packPass{scrubber: s, round: r}
 	for stalled := 0; stalled < maxAttempts; {
 		before := pass.round.Packs.Done
-		err := s.link.Packs.Verify(ctx, packscrub.Pass{Round: packscrub.Round(r.Begun), Begin: pass.begin, NewPace: pass.newPace,
+		err := s.cfg.Packs.Verify(ctx, packscrub.Pass{Round: packscrub.Round(r.Begun), Begin: pass.begin, NewPace: pass.newPace,
 			Corrupt: func() { pass.update(func(p *packProgress) { p.Corrupt = true }) }})
 		if ctx.Err() != nil {
 			return

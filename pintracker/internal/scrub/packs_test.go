@@ -94,8 +94,8 @@ func (p *packedPeer) Check(ctx context.Context, _ api.Pin, from uint64, pace pac
 // start runs a Scrubber. A rate of 0 stands for the default.
 func (p *packedPeer) start(t *testing.T, every time.Duration, rate int) (_ *Scrubber, stop func()) {
 	p.damage = make(chan struct{}, 1)
-	s := New(Config{Every: every, Bytes: max(rate, 32<<20)}, p, p, slog.New(slog.DiscardHandler))
-	ctx, cancel := context.WithCancel(packscrub.WithLink(t.Context(), &packscrub.Link{Packs: p, DefaultRate: rate == 0}))
+	s := New(Config{Every: every, Bytes: max(rate, 32<<20), Packs: p, DefaultRate: rate == 0}, p, p, slog.New(slog.DiscardHandler))
+	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
 	return s, func() {

@@ -60,10 +60,10 @@ func (s *Scrubber) runQuickScrubs(ctx context.Context) error {
 }
 
 func (s *Scrubber) overflows() uint64 {
-	if s.link.Packs == nil {
+	if s.cfg.Packs == nil {
 		return 0
 	}
-	return s.link.Packs.Overflows()
+	return s.cfg.Packs.Overflows()
 }
 
 func isSubset(some, others []cid.Cid) bool {

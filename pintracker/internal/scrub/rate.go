@@ -16,7 +16,7 @@ const (
 func (s *Scrubber) rateOf(r *round, count uint64, size int) int {
 	limit, factor := max(1, s.cfg.Bytes/size), float64(speedup)
 	if r.hasPacks() {
-		if factor = speedupWithPacks; s.link.DefaultRate {
+		if factor = speedupWithPacks; s.cfg.DefaultRate {
 			limit = math.MaxInt
 		}
 	}
@@ -39,7 +39,7 @@ func (s *Scrubber) setPause(speed *throttle, r *round) {
 	if speed.pauseRatio = scheduledPause; !r.Requested {
 		return
 	}
-	if speed.pauseRatio = requestedPause; r.hasPacks() && s.link.Packs != nil {
-		speed.uses = s.link.Packs.Uses
+	if speed.pauseRatio = requestedPause; r.hasPacks() && s.cfg.Packs != nil {
+		speed.uses = s.cfg.Packs.Uses
 	}
 }

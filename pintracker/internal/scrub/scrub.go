@@ -59,7 +59,10 @@ type Node interface {
 // Config sets the speed of the full scrub.
 type Config struct {
 	Every time.Duration // period in which every pin is read once; 0 or less for manual only
-	Bytes int           // maximum bytes per second, even when behind schedule; see packscrub.Link.DefaultRate
+	Bytes int           // maximum bytes per second, even when behind schedule
+
+	Packs       packscrub.Packs // nil for an external node
+	DefaultRate bool            // Bytes is the default, which does not apply to a node with packs
 }
 
 // Fixed tuning parameters.
@@ -87,7 +90,6 @@ type Scrubber struct {
 	cfg           Config
 	records       Records
 	node          Node
-	link          packscrub.Link // set by Run
 	logger        *slog.Logger
 	progress      progress
 	queue         checkQueue
@@ -110,7 +112,6 @@ func New(cfg Config, records Records, node Node, logger *slog.Logger) *Scrubber 
 // Run verifies pins until ctx is cancelled, and then returns nil. Any error comes from Records.
 // Call Save afterwards.
 func (s *Scrubber) Run(ctx context.Context) error {
-	s.link = *packscrub.LinkOf(ctx)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.runRequests(ctx) })
 	g.Go(func() error { return s.runBackground(ctx) })

@@ -1,0 +1,43 @@
+package adderseam
+
+import (
+	"context"
+	"iter"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
+)
+
+// Peer is what an adder shares with the rest of its peer.
+type Peer struct {
+	Cluster Cluster      // if set, it replaces Deps.Cluster
+	Scratch *scratch.Dir // takes large collections; may be nil
+}
+
+// Cluster has every method that an add needs to wait for its copies, replace failed holders, and have
+// existing copies hashed (INV-COPIES).
+type Cluster interface {
+	writeack.Cluster
+	writeack.Allocator
+	statusquery.Lister
+	PinLister
+}
+
+// ConsistentReader can wait until the local pinset is current.
+type ConsistentReader interface {
+	ReadAt(context.Context, api.ReadPoint) (uint64, error)
+}
+
+// PinReader shows the pins of a namespace.
+type PinReader interface {
+	ConsistentReader
+	AllocationIn(ctx context.Context, namespace string, c api.Cid) (api.Pin, error)
+}
+
+// PinLister lists the pins of a namespace.
+type PinLister interface {
+	PinReader
+	Allocations(context.Context, api.PinFilter) iter.Seq2[api.Pin, error]
+}

@@ -1,0 +1,15 @@
+package nodeseam
+
+import (
+	"context"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Local is what an embedded node offers to the rest of its peer beyond its exported methods.
+type Local struct {
+	// KeepOnArrival is a gc.Watch. It may be called only from Config.Wanted.
+	KeepOnArrival func(ctx context.Context, block cid.Cid, pin api.Pin) error
+}

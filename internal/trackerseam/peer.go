@@ -1,0 +1,38 @@
+package trackerseam
+
+import (
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
+)
+
+// Peer is what a tracker shares with the rest of its peer. Every field is optional.
+type Peer struct {
+	Store    Store                              // zero for an external node
+	ClaimsOn func(cid.Cid) ([]api.Claim, error) // oldest first
+	// DefaultScrubRate means that the operator has set no rate limit. The default does not apply to a node with packs.
+	DefaultScrubRate bool
+}
+
+// Store is the block store of the embedded node.
+type Store struct {
+	Packs packscrub.Packs
+	// Losses returns nil for a repository without packs. Call it after the node's RepoID has succeeded.
+	Losses func() packloss.Source
+}
+
+// Node is a node that embeds an Offer. Its method is not exported, because package node may gain no name.
+type Node interface{ offered() Store }
+
+// Offer makes the struct that embeds it a Node.
+type Offer struct{ store Store }
+
+// NewOffer returns the Offer of a store.
+func NewOffer(store Store) Offer { return Offer{store} }
+
+func (o *Offer) offered() Store { return o.store }
+
+// StoreOf returns the store that n offers.
+func StoreOf(n Node) Store { return n.offered() }
