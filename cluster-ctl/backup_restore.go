@@ -144,6 +144,7 @@ func (p *program) backupRestore(c *cli.Context) error {
 		all, _ := opened.Snapshots(c.Context) // only for a hint
 		p.warn(omittedSecrets(snapshot, all))
 	}
+	options.Now = p.now(c)
 	summary, err := restore.Run(c.Context, reader, p.cluster.In(api.AllNamespaces), options)
 	display.bar.Close()
 	if errors.Is(err, restore.ErrWaitTimeout) {

@@ -128,7 +128,7 @@ type Config struct {
 	// Denied, if set, lists content that the gateway, the RPC handler and the mounts refuse to serve, and
 	// that is not announced. Bitswap serves it only to the nodes passed to Node.Peer.
 	Denied *denylist.Lists
-	// Wall, if set, returns the time from which the lifetime of IPNS records is counted.
+	// Wall, if set, returns the time from which the lifetime of IPNS records and the age of pins are counted.
 	Wall func() time.Time
 	// Mount, if set, is the directory in which ipfs, ipns and mfs are mounted with FUSE.
 	// MountAllowOther lets all local users read them.

@@ -104,7 +104,7 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 		progress = func(uint64, uint64) {}
 	}
 	f := &fetch{node: n, open: o, walk: w, root: c, mode: pin.Mode, holders: holders, progress: progress, permit: more,
-		tokens: n.limiter.NewReservation(isBackground(pin)), blockSize: usualBlockSize, recent: time.Since(pin.Timestamp) < receiverAge}
+		tokens: n.limiter.NewReservation(n.isBackground(pin)), blockSize: usualBlockSize, recent: n.now().Sub(pin.Timestamp) < receiverAge}
 	defer f.tokens.Close()
 	f.sharded = pin.Sharding.Complete() && n.config.Elsewhere != nil
 	f.visitStored = o.visitFor(ctx, pin)
@@ -141,8 +141,16 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 
 // isBackground reports whether a pin is fetched in the rate limiter's background lane: it has low
 // priority, or it has normal priority and is over a day old, which suggests repair or rebalancing.
-func isBackground(pin api.Pin) bool {
-	return pin.Priority == api.PriorityLow || pin.Priority != api.PriorityHigh && time.Since(pin.Timestamp) > 24*time.Hour
+func (n *Node) isBackground(pin api.Pin) bool {
+	return pin.Priority == api.PriorityLow || pin.Priority != api.PriorityHigh && n.now().Sub(pin.Timestamp) > 24*time.Hour
+}
+
+// now returns the time with which the timestamps of pins are compared.
+func (n *Node) now() time.Time {
+	if n.config.Wall == nil {
+		return time.Now()
+	}
+	return n.config.Wall()
 }
 
 // visitFor returns how the fetch of a pin checks the blocks that are already stored.

@@ -29,7 +29,7 @@ func (n *Node) collect(ctx context.Context, report func(api.RepoGCKey), onStale 
 	if err := o.missingRoot.await(ctx); err != nil {
 		return fmt.Errorf("collect garbage: %w", err)
 	}
-	if err := n.recovery.ReleaseGC(time.Now(), func(before time.Time) error { return n.checkRestored(ctx, o, before) }); err != nil {
+	if err := n.recovery.ReleaseGC(n.now(), func(before time.Time) error { return n.checkRestored(ctx, o, before) }); err != nil {
 		return fmt.Errorf("collect garbage: %w", err)
 	}
 	if report == nil {

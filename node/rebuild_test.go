@@ -166,10 +166,18 @@ func TestRebuildHoldsGC(t *testing.T) {
 		t.Errorf("at first GC ends with %v", err)
 	}
 	stop()
-	report := `{"time": "2001-01-01T00:00:00Z", "pins_repaired": true}`
-	if err := os.WriteFile(filepath.Join(asideDir(t, c.Dir), "rebuild.json"), []byte(report), 0o600); err != nil {
-		t.Fatal(err)
+	setReport := func(times string) {
+		if err := os.WriteFile(filepath.Join(asideDir(t, c.Dir), "rebuild.json"), []byte(`{"pins_repaired": true, `+times+`}`), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
+	setReport(`"time": "1999-01-01T00:00:00Z"`)
+	n, stop = startStoppable(t, c)
+	if err := n.GC(ctx, nil); api.CodeOf(err) != api.CodeUnavailable {
+		t.Errorf("after a rebuild with a wrong clock GC ends with %v", err)
+	}
+	stop()
+	setReport(`"time": "1999-01-01T00:00:00Z", "agreed_time": "2001-01-01T00:00:00Z"`)
 	n = start(t, c)
 	if err := n.GC(ctx, nil); err == nil || !strings.Contains(err.Error(), wanted.Cid.String()) {
 		t.Errorf("a day later GC ends with %v", err)

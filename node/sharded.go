@@ -91,7 +91,7 @@ func (n *Node) ChargeShard(ctx context.Context, shard api.Pin, received api.Amou
 	}
 	n.counters.fetchedBlocks.Add(received.Blocks)
 	n.counters.fetchedBytes.Add(received.Bytes)
-	tokens := n.limiter.NewReservation(isBackground(shard))
+	tokens := n.limiter.NewReservation(n.isBackground(shard))
 	defer tokens.Close()
 	tokens.Received(int(received.Bytes))
 	return withCause(ctx, tokens.Wait(ctx, 0, waiting))

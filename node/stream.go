@@ -48,7 +48,7 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 			return b, nil
 		}
 		return o.readIfLocal(ctx, c)
-	}, n.rateLimited(remote, isBackground(pin)))
+	}, n.rateLimited(remote, n.isBackground(pin)))
 	return func(call context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 		return func(yield func(blocks.Block, error) bool) {
 			_, call, done, err := n.ops.begin(call, "stream blocks")

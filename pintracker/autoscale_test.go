@@ -29,7 +29,7 @@ func (c conditions) run(w *workerPool, seconds int, rate int64) int {
 	for range seconds {
 		now := time.Now()
 		for queued, _ := w.active[stageWaiting].sum(); queued < 50; queued++ {
-			f := &fetch{class: cmp.Or(c.class, record.Fresh), startedAt: now}
+			f := &fetch{class: cmp.Or(c.class, record.Fresh), startedAt: now, wall: time.Now}
 			w.begin(f)
 			w.request(f)
 		}

@@ -86,7 +86,7 @@ func (c *clock) statusesToWall(infos []api.PinInfo) {
 	for i := range infos {
 		info := &infos[i]
 		c.toWall(&info.Timestamp, info.NextAttempt)
-		if info.LastBlockAt != nil && walltime.Misdated(*info.LastBlockAt, time.Now()) { // it would count as progress
+		if info.LastBlockAt != nil && walltime.Misdated(*info.LastBlockAt, c.wall()) { // it would count as progress
 			info.LastBlockAt = nil
 		}
 	}

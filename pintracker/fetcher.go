@@ -195,7 +195,8 @@ func (f *fetcher) dequeue(allowed [record.ClassCount]bool, now int64) (*fetch, s
 		if !newest {
 			queue.Pop()
 		}
-		return &fetch{class: c, lane: p.Lane, newest: newest, dueAt: time.Now().Add(-p.Waited(now)), startedAt: time.Now()}, p, nil
+		return &fetch{class: c, lane: p.Lane, newest: newest, dueAt: time.Now().Add(-p.Waited(now)), startedAt: time.Now(),
+			wall: f.reconciler.clock.wall}, p, nil
 	}
 	return nil, store.Item{}, nil
 }

@@ -41,6 +41,7 @@ type fetch struct {
 	dueAt     time.Time    // when it became due
 	startedAt time.Time
 	cancel    context.CancelCauseFunc
+	wall      func() time.Time
 
 	// Written under workerPool.mu.
 	stage      atomic.Uint32
@@ -55,6 +56,7 @@ type fetch struct {
 	// Written by the node's goroutines.
 	blocks, bytes atomic.Uint64
 	lastBlock     atomic.Pointer[time.Time] // when the last block arrived; nil if none has
+	lastBlockWall atomic.Int64              // the same on the wall clock, in Unix nanoseconds
 	lastWait      atomic.Pointer[time.Time] // when it last got a worker or reported a deliberate wait; nil if never
 }
 
@@ -67,6 +69,7 @@ func (f *fetch) progress(blocks, bytes uint64) {
 	if blocks > f.blocks.Load() || bytes > f.bytes.Load() {
 		f.blocks.Store(blocks)
 		f.bytes.Store(bytes)
+		f.lastBlockWall.Store(f.wall().UnixNano())
 		f.lastBlock.Store(&now)
 	} else {
 		f.lastWait.Store(&now)
@@ -90,8 +93,8 @@ func (f *fetch) idleFor(now time.Time) time.Duration {
 
 // copyProgress copies the totals into rec once a block has arrived.
 func (f *fetch) copyProgress(rec *record.Record) {
-	if last := f.lastBlock.Load(); last != nil {
-		rec.Blocks, rec.Bytes, rec.LastBlock = f.blocks.Load(), f.bytes.Load(), last.UnixNano()
+	if f.lastBlock.Load() != nil {
+		rec.Blocks, rec.Bytes, rec.LastBlock = f.blocks.Load(), f.bytes.Load(), f.lastBlockWall.Load()
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // startProbe starts a probing fetch and returns it with its context.
 func startProbe(w *workerPool, class record.Class) (*fetch, context.Context) {
 	ctx, cancel := context.WithCancelCause(context.Background())
-	f := &fetch{class: class, startedAt: time.Now(), cancel: cancel}
+	f := &fetch{class: class, startedAt: time.Now(), cancel: cancel, wall: time.Now}
 	w.begin(f)
 	return f, ctx
 }
@@ -160,7 +160,7 @@ func TestClockChangeCancelsNothing(t *testing.T) {
 	if back := jumped(now, 2*time.Hour); back.Sub(now) != 0 || back.Unix()-now.Unix() != 7200 {
 		t.Fatalf("the test's own clock does not jump: %s, %s", now, back)
 	}
-	o := &fetch{startedAt: now}
+	o := &fetch{startedAt: now, wall: time.Now}
 	o.progress(1, 1)
 	for _, by := range []time.Duration{2 * time.Minute, -2 * time.Minute, 20 * 365 * 24 * time.Hour, -10 * 365 * 24 * time.Hour} {
 		if idle := o.idleFor(jumped(time.Now(), by)); idle < 0 || idle > time.Minute {

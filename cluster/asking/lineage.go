@@ -173,6 +173,14 @@ func (c *Lineage) LocalBelow(ctx context.Context, q api.BelowQuery) iter.Seq2[ap
 // newPinAge is how long every holder lists a pin. A write is acknowledged before all of them have it.
 const newPinAge = 10 * time.Minute
 
+// now returns the agreed time, or this peer's if it knows of no others.
+func (c *Lineage) now() time.Time {
+	if c.peers == nil {
+		return time.Now()
+	}
+	return c.peers.Now()
+}
+
 // list visits the descendants of new pins, and of those for which this peer is the first holder in q.Among.
 func (c *Lineage) list(ctx context.Context, q api.BelowQuery, visit func(root, below cid.Cid) bool) error {
 	select {
@@ -181,7 +189,8 @@ func (c *Lineage) list(ctx context.Context, q api.BelowQuery, visit func(root, b
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	wanted := func(pin api.Pin) bool { return time.Since(pin.Timestamp) < newPinAge || c.isFirstHolder(pin, q.Among) }
+	now := c.now()
+	wanted := func(pin api.Pin) bool { return now.Sub(pin.Timestamp) < newPinAge || c.isFirstHolder(pin, q.Among) }
 	more := true
 	err := c.node.Below(ctx, c.roots(ctx, q.Namespace, wanted), func(root, below cid.Cid) bool {
 		more = visit(root, below)

@@ -176,7 +176,7 @@ func (c *Previews) addOtherNames(p *api.UnpinPreview, namespace string, force bo
 // addTrash notes in a preview until when the trash would keep the pin. key, if set, selects one claim.
 func (c *Previews) addTrash(p *api.UnpinPreview, name string, key *string) error {
 	namespace, _ := c.state.Namespace(name)
-	retention, now := trash.Retention(namespace), time.Now().UTC().Truncate(time.Second)
+	retention, now := trash.Retention(namespace), c.lineage.now().UTC().Truncate(time.Second)
 	if retention == 0 {
 		return nil
 	}

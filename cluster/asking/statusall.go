@@ -108,7 +108,7 @@ func isListed(info api.GlobalPinInfo, q api.StatusQuery) bool {
 // isStuck reports whether the namespace pins the CID, no holder has a complete copy, and none can fetch
 // one.
 func (c *Statuses) isStuck(namespace string, info api.GlobalPinInfo) bool {
-	if !info.Stuck(time.Now()) {
+	if !info.Stuck(c.peers.Now()) {
 		return false
 	}
 	_, exists, err := pinIn(c.state, namespace, info.Cid.Cid)

@@ -120,7 +120,7 @@ func (c *Seats) othersThan(id peer.ID) (usable, live []peer.ID) {
 // checkUnbuiltStripes rejects the removal of a live peer if the stripes of a pin could then not be built.
 func (c *Seats) checkUnbuiltStripes(id peer.ID) error {
 	usable, _ := c.othersThan(id)
-	problem, err := siblings.NoSpareForUnbuilt(c.deps.State.ShardedPins(), len(usable))
+	problem, err := siblings.NoSpareForUnbuilt(c.deps.State.ShardedPins(), len(usable), c.deps.Peers.Now())
 	if problem == "" {
 		return err
 	}

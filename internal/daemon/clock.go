@@ -14,7 +14,13 @@ import (
 const clockWait = 10 * time.Second
 
 // now returns the cluster's agreed time, for components that are built before the cluster and run after it.
-func (d *Daemon) now() time.Time { return d.cluster.Now() }
+// Without a cluster it returns this machine's.
+func (d *Daemon) now() time.Time {
+	if d.cluster == nil {
+		return time.Now()
+	}
+	return d.cluster.Now()
+}
 
 // afterClockCheck delays the requests that set an expiry until this peer has checked its clock. They would
 // otherwise compute the time first and wait for a leader afterwards.

@@ -446,6 +446,7 @@ func (d *Daemon) initGC() {
 			View:       d.monitor.View,
 			Collecting: func() bool { return d.cluster.Collecting() > 0 },
 			Completed:  d.completedGCs,
+			Now:        d.now,
 			Logger:     d.loggerFor("gc"),
 		},
 		Self:      d.ID(),

@@ -136,7 +136,7 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 		return api.Errorf(api.CodeConflict,
 			"no other peer can take the pins of %s; see 'cluster-ctl peers ls' for the reasons, or add peers first", id)
 	}
-	if problem, err := siblings.NoSpareForUnbuilt(except(d.State.ShardedPins(), givesWay), len(usable)); err != nil {
+	if problem, err := siblings.NoSpareForUnbuilt(except(d.State.ShardedPins(), givesWay), len(usable), d.Peers.Now()); err != nil {
 		return err
 	} else if problem != "" {
 		return api.Errorf(api.CodeConflict, "cannot drain %s: %s", id, problem)

@@ -56,6 +56,7 @@ type Options struct {
 	RestoreTokens, SkipTokens bool
 	Change                    func(*api.Pin) // may be nil
 	ExtendExpiry              time.Duration  // if not 0, no restored pin expires sooner, even if it has expired
+	Now                       time.Time      // the cluster's time, by which pins expire; if zero, this machine's
 	DryRun                    bool
 	WaitTimeout               time.Duration // 0 means no limit
 	Drill                     bool          // leave out what acts outside the cluster: names, publications and webhooks
@@ -150,7 +151,7 @@ func (r *run) restore(ctx context.Context) (err error) {
 
 // plan checks the pinset of the snapshot, and compares it and the secrets with the cluster.
 func (r *run) plan(ctx context.Context, export io.ReadSeeker) (*importer.Importer, error) {
-	options := importer.Options{Rules: backup.Rules{Now: time.Now(), Change: r.Change}, From: r.From, Into: r.Into,
+	options := importer.Options{Rules: backup.Rules{Now: cmp.Or(r.Now, time.Now()), Change: r.Change}, From: r.From, Into: r.Into,
 		RestoreTokens: r.RestoreTokens, SkipTokens: r.SkipTokens, Log: lockedWriter{&r.mu, r.Log},
 		Snapshot: true, BatchPins: 2 * groupPins, Trusted: true, DenyFirst: true, AfterPins: r.storeKeys,
 		Choices: r.Choices, Drill: r.Drill, Secrets: r.savedSecrets(), ImportPresent: r.importPresent}

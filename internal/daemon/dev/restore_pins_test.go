@@ -143,3 +143,15 @@ func TestOversizedBlockCostsARestoreOnlyItsPin(t *testing.T) {
 	}
 	admin.wantText(small, "small")
 }
+
+// The restoring machine's clock may be wrong.
+func TestRestoreCountsExpiriesFromTheGivenTime(t *testing.T) {
+	slow.Test(t)
+	source, _ := newRestoreTarget(t)
+	newTenant(t, source.peer, "a", api.NamespaceChange{}).pinned("expiring", api.PinOptions{ExpireAt: time.Now().Add(time.Hour)})
+	_, all := newRestoreTarget(t)
+	summary, _, err := snapshotOf(t, source).restore(t, all, restore.Options{SkipTokens: true, Now: time.Now().Add(2 * time.Hour)})
+	if err != nil || summary.Expired != 1 {
+		t.Fatalf("got %+v, %v", summary, err)
+	}
+}

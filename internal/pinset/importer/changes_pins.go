@@ -180,7 +180,7 @@ func (i *Importer) releaseTarget(claim *api.Claim) {
 	}
 	isSaved := func(r state.Record) bool { return r.RecordKey == key }
 	if i.omitted[key] || i.present.removed[key] && !slices.ContainsFunc(i.Secrets, isSaved) {
-		claim.Options.ExpireAt = time.Now().Add(api.DefaultNameLifetime).Truncate(time.Second)
+		claim.Options.ExpireAt = cmp.Or(i.Rules.Now, time.Now()).Add(api.DefaultNameLifetime).Truncate(time.Second)
 	}
 }
 

@@ -231,3 +231,17 @@ func TestReplaceNeedsAChoiceOnlyToPublish(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+// The importing machine's clock may be ahead, so only the cluster ends a pin by its expiry.
+func TestReplaceLeavesExpiryToTheCluster(t *testing.T) {
+	claim := claimIn("", nil)
+	claim.Claims[0].Options.ExpireAt = savedAt.Add(time.Hour)
+	plain := backup.Record{Pin: api.Pin{Cid: savedCid, Type: api.TypeData, MaxDepth: -1, PinOptions: claim.Claims[0].Options}}
+	lasting := backup.Record{Pin: api.Pin{Cid: api.NewCid(cid.MustParse("bafkqaaa")), Type: api.TypeData, MaxDepth: -1, PinOptions: api.PinOptions{Mode: api.ModeRecursive}}}
+	for _, has := range [][]backup.Record{{acme(0), lasting, claim}, {acme(0), lasting, plain}} {
+		options := Options{Replace: true, Rules: backup.Rules{Now: savedAt.Add(2 * time.Hour)}}
+		if got := (liveCluster{has: has}).outcomeOf(t, has, options); got != "pin" {
+			t.Errorf("the cluster is sent %q", got)
+		}
+	}
+}

@@ -33,7 +33,7 @@ func (i *Importer) compare(ctx context.Context) error {
 			i.notePresent(state.PlainClaim(record.Pin))
 		}
 		pin := api.Pin{Cid: record.Pin.Cid, Revision: record.Pin.Revision, Timestamp: record.Pin.Timestamp}
-		if record.IsPin() && len(record.Claims) == 0 && i.compareClaim(api.DefaultNamespace, api.ClaimID{Cid: pin.Cid}) {
+		if record.IsPin() && len(record.Claims) == 0 && i.compareClaim(api.DefaultNamespace, api.ClaimID{Cid: pin.Cid}, record.Pin.PinOptions) {
 			i.remove(backup.Record{Pin: pin}, record.Pin.Protect)
 		}
 		for _, claim := range record.Claims {
@@ -44,7 +44,7 @@ func (i *Importer) compare(ctx context.Context) error {
 				continue
 			}
 			i.notePresent(claim)
-			if i.compareClaim(claim.Namespace, claim.ID) && !offline[claim.Namespace] && !claim.ID.IsName() { // names stay, and release their own pins
+			if i.compareClaim(claim.Namespace, claim.ID, claim.Options) && !offline[claim.Namespace] && !claim.ID.IsName() { // names stay, and release their own pins
 				bare := api.Claim{Namespace: claim.Namespace, ID: claim.ID, Created: claim.Created}
 				i.remove(backup.Record{Pin: pin, Claims: []api.Claim{bare}}, claim.Options.Protect)
 			}
@@ -56,7 +56,8 @@ func (i *Importer) compare(ctx context.Context) error {
 
 // compareClaim records that the cluster has a pin in a namespace, and reports whether --replace
 // removes it. A plain pin in the file keeps all of that namespace's claims (pin requests) on its CID.
-func (i *Importer) compareClaim(namespace string, id api.ClaimID) (remove bool) {
+// A pin that has expired by this machine's clock, which may be ahead, is left to the leader.
+func (i *Importer) compareClaim(namespace string, id api.ClaimID, options api.PinOptions) (remove bool) {
 	source, covered := i.scope.sourceOf(namespace)
 	if !covered {
 		return false
@@ -65,7 +66,7 @@ func (i *Importer) compareClaim(namespace string, id api.ClaimID) (remove bool) 
 	if _, listed := i.listed[key]; listed {
 		i.listed[key] = true
 	}
-	return i.Replace && i.lineOf[key] == 0 && i.lineOf[claimKey(source, id)] == 0
+	return i.Replace && i.lineOf[key] == 0 && i.lineOf[claimKey(source, id)] == 0 && !api.Pin{PinOptions: options}.Expired(i.Rules.Now)
 }
 
 // remove adds a pin or a claim to those that --replace removes after the import.

@@ -51,6 +51,7 @@ type GuardDeps struct {
 	Collecting func() bool
 	// Completed counts this peer's completed GC runs. If it is nil, every run counts as completed.
 	Completed func() uint64
+	Now       func() time.Time // the clock that the cluster agrees on; nil means the local one
 	Logger    *slog.Logger
 
 	// forAllPeers says that the caller frees space on every peer, so a pin that lacks space anywhere has stalled.
@@ -83,6 +84,9 @@ type deferral struct {
 // NewGuard returns a Guard, which keeps GC from deleting unpinned content that an incomplete pin
 // may link to; Run starts it.
 func NewGuard(deps GuardDeps) *Guard {
+	if deps.Now == nil {
+		deps.Now = time.Now
+	}
 	return &Guard{deps: deps, absence: newAbsence(), polling: make(chan struct{}, 1), incomplete: incomplete{pinset: deps.Pinset}}
 }
 
@@ -286,7 +290,7 @@ func (g *Guard) refresh(ctx context.Context, towards uint64) (target uint64, err
 		return 0, err
 	}
 	checker := newStallChecker(g.absence, g.deps.View(), g.deps.Tracker)
-	if g.deps.forAllPeers {
+	if checker.now = g.deps.Now(); g.deps.forAllPeers {
 		checker.full = func() bool { return true }
 	}
 	scanned := false
@@ -406,10 +410,10 @@ func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]copies
 			infos[pin.Cid.Cid] = asComplete()
 		}
 	}
-	ask := statusquery.Over(g.deps.Cluster)
+	ask, now := statusquery.Over(g.deps.Cluster), g.deps.Now()
 	for i, holdings := range []func(context.Context, ...api.Pin) []api.GlobalPinInfo{ask.LocalHoldings, ask.Holdings} {
 		pins = slices.DeleteFunc(slices.Clone(pins), func(pin api.Pin) bool {
-			return infos[pin.Cid.Cid].HasCopy() && (i == 0 || !isNew(pin))
+			return infos[pin.Cid.Cid].HasCopy() && (i == 0 || !isNew(pin, now))
 		})
 		for _, info := range holdings(ctx, pins...) {
 			infos[info.Cid.Cid] = copies.In(info)

@@ -16,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -482,4 +483,15 @@ func TestStalledOn(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A local clock that is days ahead does not end the wait for a second copy.
+func TestSecondCopyIsAwaitedByTheAgreedClock(t *testing.T) {
+	accepted := time.Now().Add(-2 * newPinAge)
+	reports := copies.In(api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"a": {Status: api.StatusPinned}, "b": {Status: api.StatusPinning}}})
+	for now, want := range map[time.Time]bool{accepted.Add(time.Hour): true, time.Now(): false} {
+		if got := awaitsSecondCopy(&stallChecker{now: now}, api.Pin{Timestamp: accepted}, reports); got != want {
+			t.Errorf("%s after the pin: got %t", now.Sub(accepted), got)
+		}
+	}
 }

@@ -164,12 +164,12 @@ func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[ci
 // newPinAge limits the wait for a second copy to new pins, so that a repair of many old ones does not defer GC.
 const newPinAge = 24 * time.Hour
 
-func isNew(pin api.Pin) bool { return time.Since(pin.Timestamp) < newPinAge }
+func isNew(pin api.Pin, now time.Time) bool { return now.Sub(pin.Timestamp) < newPinAge }
 
 // awaitsSecondCopy reports whether a new pin has one copy and is getting another. A holder does not hash the blocks
 // that it already had, so the first copy may be corrupt, and the second then needs the unpinned content.
 func awaitsSecondCopy(checker *stallChecker, pin api.Pin, reports copies.Reports) bool {
-	return reports.Complete == 1 && isNew(pin) && (reports.Fetching+reports.Waiting > 0 || checker.lostHolderAtOnce(pin, reports))
+	return reports.Complete == 1 && isNew(pin, checker.now) && (reports.Fetching+reports.Waiting > 0 || checker.lostHolderAtOnce(pin, reports))
 }
 
 // advance raises the horizon, the log index up to which unpinned content may be deleted, as far as

@@ -71,6 +71,7 @@ func (a *absence) sample(views []api.PeerView) (lost map[peer.ID]bool, allUp tim
 type stallChecker struct {
 	views map[string]api.PeerView // by peer ID as text
 	lost  map[peer.ID]bool
+	now   time.Time // by the agreed clock
 	allUp time.Duration
 	full  func() bool // a local pin waits for space that only GC can free
 }
@@ -178,20 +179,19 @@ func (j *stallChecker) searching(holder api.PeerView, status api.PinInfoShort) b
 func (j *stallChecker) lostHolderAtOnce(pin api.Pin, reports copies.Reports) bool {
 	began := pin.Timestamp
 	for _, h := range reports.Holders() {
-		if h.Complete() && h.Timestamp.Before(began) { // a later request has only changed its options
-			began = h.Timestamp
+		copied := j.now.Add(-ageOf(j.views[h.Peer], h.PinInfoShort))
+		if h.Complete() && copied.Before(began) { // a later request has only changed its options
+			began = copied
 		}
 	}
 	return reports.Any(func(h copies.Holder) bool { return h.State() == copies.Unreachable && j.silentSince(h.Peer, began) })
 }
 
-// silentSince reports whether the last report of a member is older than a time.
+// silentSince reports whether the last report of a member is older than an agreed time. Either sign counts, because
+// the member's clock may be ahead, and the view may be a few seconds old.
 func (j *stallChecker) silentSince(member string, at time.Time) bool {
 	view := j.views[member]
-	if wall := view.Report.Wall; !wall.IsZero() {
-		return wall.Before(at)
-	}
-	return view.Silent > time.Since(at)
+	return view.Silent > j.now.Sub(at) || !view.Report.Wall.IsZero() && view.Report.Wall.Before(at)
 }
 
 func ageOf(holder api.PeerView, status api.PinInfoShort) time.Duration {

@@ -34,7 +34,7 @@ func TestStalledOnlyAfterAllDenied(t *testing.T) {
 func TestSecondCopyOnASilentHolder(t *testing.T) {
 	silent := time.Now().Add(-time.Minute)
 	before, after := silent.Add(-time.Second), silent.Add(time.Second)
-	checker := &stallChecker{views: map[string]api.PeerView{"b": {Report: api.PeerReport{Wall: silent}}}}
+	checker := &stallChecker{now: time.Now(), views: map[string]api.PeerView{"b": {Report: api.PeerReport{Wall: silent}}}}
 	for name, test := range map[string]struct {
 		accepted, copied time.Time
 		want             bool
@@ -47,6 +47,20 @@ func TestSecondCopyOnASilentHolder(t *testing.T) {
 			"a": {Status: api.StatusPinned, Timestamp: test.copied}, "b": {Status: api.StatusClusterError}}})
 		if got := awaitsSecondCopy(checker, api.Pin{Timestamp: test.accepted}, reports); got != test.want {
 			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestSilentHolderWithWrongClocks(t *testing.T) {
+	now := time.Now()
+	for _, skew := range []time.Duration{-time.Hour, 0, time.Hour} {
+		checker := &stallChecker{now: now, views: map[string]api.PeerView{
+			"a": {Report: api.PeerReport{Wall: now.Add(-skew)}},
+			"b": {Report: api.PeerReport{Wall: now.Add(skew - time.Minute)}, Silent: time.Minute}}}
+		reports := copies.In(api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{
+			"a": {Status: api.StatusPinned, Timestamp: now.Add(-skew)}, "b": {Status: api.StatusClusterError}}})
+		if !awaitsSecondCopy(checker, api.Pin{Timestamp: now.Add(-time.Second)}, reports) {
+			t.Errorf("with clocks that are off by %s, the second copy is not awaited", skew)
 		}
 	}
 }

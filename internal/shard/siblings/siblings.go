@@ -74,12 +74,12 @@ const claimPatience = time.Hour
 
 // NoSpareForUnbuilt is NoSpare for the first of roots whose remaining stripes need more than the usable peers, or "".
 // Those stripes have no holders yet, so they depend on every peer.
-func NoSpareForUnbuilt(roots iter.Seq2[api.Pin, error], usable int) (string, error) {
+func NoSpareForUnbuilt(roots iter.Seq2[api.Pin, error], usable int, now time.Time) (string, error) {
 	for root, err := range roots {
 		if err != nil {
 			return "", err
 		}
-		if root.Claimed && root.Form() == string(api.ShardsBuilding) && time.Since(root.Timestamp) > claimPatience {
+		if root.Claimed && root.Form() == string(api.ShardsBuilding) && now.Sub(root.Timestamp) > claimPatience {
 			continue
 		}
 		if target := root.Sharding.Target(); target != nil && target.Shards == 0 && target.Erasure.Width() > usable {

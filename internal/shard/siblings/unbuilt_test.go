@@ -20,7 +20,7 @@ func TestNoSpareForUnbuilt(t *testing.T) {
 		"a tenant's new pin": {api.Pin{Sharding: wide, Claimed: true, Timestamp: time.Now()}, true},
 		"a tenant's old pin": {api.Pin{Sharding: wide, Claimed: true, Timestamp: time.Now().Add(-2 * time.Hour)}, false},
 	} {
-		problem, err := NoSpareForUnbuilt(func(yield func(api.Pin, error) bool) { yield(test.root, nil) }, 4)
+		problem, err := NoSpareForUnbuilt(func(yield func(api.Pin, error) bool) { yield(test.root, nil) }, 4, time.Now())
 		if err != nil || (problem != "") != test.refused {
 			t.Errorf("%s: %q, %v", name, problem, err)
 		}

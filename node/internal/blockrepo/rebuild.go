@@ -41,6 +41,8 @@ const (
 type report struct {
 	Time  time.Time `json:"time"`
 	Cause string    `json:"cause"`
+	// Agreed is Time on the cluster's clock, or a later start of the peer. Recovery.ReleaseGC sets it once.
+	Agreed time.Time `json:"agreed_time,omitzero"`
 	// Incomplete names the files that could be read only in part.
 	Incomplete []string `json:"incomplete_files,omitempty"`
 	// DroppedPins are the pins made outside the cluster whose root block was lost.

@@ -39,6 +39,7 @@ type Recovery struct {
 	fs     vfs.FS
 	repo   string
 	logger *slog.Logger
+	began  time.Time
 
 	mu        sync.Mutex
 	databases []database
@@ -48,7 +49,7 @@ type Recovery struct {
 
 // NewRecovery returns the Recovery of the repository in dir.
 func NewRecovery(fs vfs.FS, dir string, logger *slog.Logger) *Recovery {
-	return &Recovery{fs: fs, repo: dir, logger: logger}
+	return &Recovery{fs: fs, repo: dir, logger: logger, began: time.Now()}
 }
 
 // findDatabases returns the repository's Pebble databases that exist.
@@ -187,16 +188,23 @@ func (r *Recovery) update(changed report) error {
 
 // ReleaseGC returns nil if GC may run. After a rebuild, blocks can look like garbage because their pin
 // or a block that links to them was lost. GC therefore waits for gcGrace, and then until restored, which
-// checks the pins made before the given time, has returned nil once. Deleting the corrupt files ends the wait.
+// checks the pins made before the given time, has returned nil once. now is the cluster's time, because this
+// machine's may have been wrong at the rebuild. Deleting the corrupt files ends the wait.
 func (r *Recovery) ReleaseGC(now time.Time, restored func(before time.Time) error) error {
 	for _, one := range r.current() {
 		if one.PinsRestored {
 			continue
 		}
-		end := one.Time.Add(gcGrace)
+		if one.Agreed.IsZero() {
+			one.Agreed = now.Add(-time.Since(r.began)).Round(0)
+			if err := r.update(one); err != nil {
+				return err
+			}
+		}
+		end := one.Agreed.Add(gcGrace)
 		err := fmt.Errorf("it waits until %s", end.UTC().Format(time.RFC3339))
 		if !now.Before(end) {
-			err = restored(one.Time)
+			err = restored(one.Agreed)
 		}
 		if err != nil {
 			return api.Errorf(api.CodeUnavailable, "the block database was rebuilt, and blocks whose pins were lost could be removed, so %w; "+

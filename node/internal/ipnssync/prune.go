@@ -30,7 +30,9 @@ func (r *Router) prune(ctx context.Context) {
 	if now.Sub(r.lastPrune) < pruneInterval {
 		return
 	}
-	r.lastPrune = now
+	if r.lastPrune = now; r.cluster.Wall != nil {
+		now = r.cluster.Wall()
+	}
 	err := errors.Join(
 		pruneStore(ctx, r.published, "/ipns", now, func(value []byte) []byte { return value }),
 		pruneStore(ctx, kuborouting.DHTValueDatastore(r.published), "/", now, unwrapDHTRecord))

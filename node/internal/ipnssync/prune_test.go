@@ -78,3 +78,28 @@ func TestPruneExpired(t *testing.T) {
 		}
 	})
 }
+
+func TestPruneUsesTheAgreedClock(t *testing.T) {
+	store, agreed := ds.NewMapDatastore(), time.Now().Add(-2*expiredRetention)
+	key, err := crypto.UnmarshalEd25519PrivateKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	record, err := ipns.NewRecord(key, path.FromCid(cid.MustParse("bafkqaaa")), 1, agreed.Add(time.Hour), time.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, err := ipns.MarshalRecord(record)
+	if err != nil {
+		t.Fatal(err)
+	}
+	name := ds.NewKey("/ipns/name")
+	if err := store.Put(t.Context(), name, data); err != nil {
+		t.Fatal(err)
+	}
+	r := &Router{published: store, cluster: Cluster{Logger: slog.New(slog.DiscardHandler), Wall: func() time.Time { return agreed }}}
+	r.prune(t.Context())
+	if has, err := store.Has(t.Context(), name); !has {
+		t.Errorf("a valid record was deleted; %v", err)
+	}
+}
