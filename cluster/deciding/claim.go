@@ -86,11 +86,11 @@ func sameButForForm(a, b api.PinOptions) bool {
 // the request names, and have those to start from.
 func (c *Decider) planStorage(ctx context.Context, w *claimWrite, prefer, have []peer.ID) (state.ClaimCommand, error) {
 	cmd, err := c.planForm(ctx, w)
+	if err == nil && cmd.Sharding == nil {
+		cmd.Sharding, err = c.refetch(ctx, w)
+	}
 	if err != nil {
 		return state.ClaimCommand{}, err
-	}
-	if cmd.Sharding == nil {
-		cmd.Sharding = w.refetch(ctx)
 	}
 	merged := placedAs(&w.set, &cmd)
 	merged.UserAllocations = prefer

@@ -10,6 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/transition"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -40,9 +42,9 @@ func (c *Decider) planForm(ctx context.Context, w *claimWrite) (state.ClaimComma
 	w.claim.Pending = w.claim.Pending || c.needsSize(w)
 	cmd := w.command(cmp.Or(c.defaultForm(w), own, api.FormWhole))
 	if len(req.Allocations) > 0 && req.Written > 0 && placedAs(&w.set, &cmd).RootOnly() {
-		c.takeAddedCopies(ctx, w, &cmd)
+		err = c.takeAddedCopies(ctx, w, &cmd)
 	}
-	return cmd, nil
+	return cmd, err
 }
 
 // withFormOfBase returns the options of a request. The new version in a pin update is about as large as the old one,
@@ -69,7 +71,7 @@ func (c *Decider) withFormOfBase(w *claimWrite) (asked api.PinOptions, layout st
 
 // planShards is planForm for a write that asks for shards or has written them.
 func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOptions, baseLayout string) (state.ClaimCommand, error) {
-	req, current, namespace, holders := new(w.req), w.set.Pin, w.claim.Namespace, w.by.holders
+	req, current, namespace := &w.req, w.set.Pin, w.claim.Namespace
 	form, own := promise.Sharded(asked.Erasure), w.had
 	chooses := asked.InShards() && mayRecode(req, &w.set) // the default code of an add converts no existing pin
 	keeps := own != "" && (!chooses || asked.Erasure == "" && own.Code() != "")
@@ -79,14 +81,12 @@ func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOp
 		form = promise.FormOf(req.Shards)
 	}
 	cmd := w.command(form)
-	awaited := w.awaited()
-	r := sharding.Request{Current: current, Built: req.Shards, Erasure: asked.Erasure, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
-		Owner:   chooses && !cmd.Pin.IsEverywhere() && sharding.Decides(req.By, w.set.With(w.set.InForm(namespace, form, []api.Claim{w.claim}, nil)...), form),
-		Holders: sync.OnceValue(func() api.GlobalPinInfo { return holders(ctx, current) }),
-		Needed:  sync.OnceValue(func() bool { return c.needsAddedShards(ctx, req, current, awaited) }),
-		Short:   func() bool { return sharding.CopiesOf(ctx, c.ask(), current) < max(1, current.ReplicationFactorMin) },
-		Enough:  func() bool { return c.addedEnough(req, current) }}
-	change := r.Change()
+	wanted := transition.Wanted{Form: promise.Sharded(asked.Erasure), Given: req.Shards, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
+		Owner: chooses && !cmd.Pin.IsEverywhere() && sharding.Decides(req.By, w.set.With(w.set.InForm(namespace, form, []api.Claim{w.claim}, nil)...), form)}
+	change, err := c.nextForm(ctx, w, current, wanted, transition.WriteShards)
+	if err != nil {
+		return cmd, err
+	}
 	if change != nil {
 		if current.Revision == 0 {
 			change.To.Base = cmp.Or(baseLayout, change.To.Base)
@@ -109,30 +109,57 @@ func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOp
 	return cmd, sharding.CheckStripe(code, decision, err)
 }
 
-// takeAddedCopies amends cmd, an add of whole copies to a pin that has only shards, unless these can acknowledge it.
-// So it never waits for the code of another namespace.
-func (c *Decider) takeAddedCopies(ctx context.Context, w *claimWrite, cmd *state.ClaimCommand) {
-	now := *w.set.Pin.Sharding
-	if !c.needsAddedCopies(ctx, w) {
-		return
-	}
-	cmd.Sharding = &state.ShardingChange{To: sharding.FromWholeCopies(now)}
-	if w.claim.Form == api.FormWhole && !now.Complete() && now.Base == "" && now.Shards == 0 {
-		if built, err := c.countShards(now.Layout); err == nil && built == 0 { // any shard may have the only copy of its blocks
-			cmd.Sharding.To = nil
+// nextForm returns the change that a write makes to the form of current, or nil.
+func (c *Decider) nextForm(ctx context.Context, w *claimWrite, current api.Pin, wanted transition.Wanted,
+	event transition.Event) (*state.ShardingChange, error) {
+	holders := w.by.holders
+	whole := sync.OnceValue(func() copies.Summary { return copies.Of(current, holders(ctx, current)) })
+	step, err := transition.Decide(current, wanted, event, func(fact transition.Fact) (bool, error) {
+		switch fact {
+		case transition.HasShards:
+			n, err := c.countShards(current.Sharding.Layout)
+			return n > 0, err
+		case transition.ShardsLost:
+			return w.by.unreadable(ctx, current), nil
+		case transition.ShardsShort:
+			return sharding.CopiesOf(ctx, c.ask(), current) < max(1, current.ReplicationFactorMin), nil
+		case transition.AddNeeded:
+			if event == transition.AddWhole {
+				return c.needsAddedCopies(ctx, w), nil
+			}
+			return c.needsAddedShards(ctx, wanted.Given.Erasure, current, w.awaited()), nil
+		case transition.AddEnough:
+			return c.addedEnough(wanted.Given, current), nil
+		case transition.GivenLeased:
+			lease, err := c.deps.State.Record(state.RecordKey{Kind: state.ShardLeaseKind, Name: wanted.Given.Layout})
+			return lease.Revision != 0, err
+		case transition.GivenImported:
+			n, err := c.countShards(wanted.Given.Layout)
+			return n >= wanted.Given.Shards, err
 		}
-	}
-	if w.had == "" || w.claim.Form == api.FormWhole { // the holders of the root give way to those of the copies
-		w.set.Pin.Allocations, cmd.Pin.Allocations = nil, nil
-	}
+		return fact.In(whole()), nil
+	})
+	return step.Change, err
 }
 
-// needsAddedCopies reports whether the shards of a pin are unfinished or cannot supply every block, or have too few copies for an add
-// that has written whole ones. A lost shard cannot be repaired from those copies, because its manifest is lost too.
+// takeAddedCopies amends cmd, an add of whole copies to a pin that has only shards, unless these can acknowledge it.
+// So it never waits for the code of another namespace.
+func (c *Decider) takeAddedCopies(ctx context.Context, w *claimWrite, cmd *state.ClaimCommand) error {
+	change, err := c.nextForm(ctx, w, w.set.Pin, transition.Wanted{Form: w.claim.Form}, transition.AddWhole)
+	if change == nil {
+		return err
+	}
+	if cmd.Sharding = change; w.had == "" || w.claim.Form == api.FormWhole { // the holders of the root give way to those of the copies
+		w.set.Pin.Allocations, cmd.Pin.Allocations = nil, nil
+	}
+	return nil
+}
+
+// needsAddedCopies reports whether the shards of a pin cannot supply every block, or have too few copies for an add
+// that has written whole ones.
 func (c *Decider) needsAddedCopies(ctx context.Context, w *claimWrite) bool {
 	awaited := w.awaited()
-	unclaimed := w.set.Pin.Mode.MaxDepth() >= 0 // the shards are about to be removed
-	if unclaimed || !w.set.Pin.Sharding.Complete() || exceedsCode(awaited.ReplicationFactorMin, w.set.Pin) {
+	if exceedsCode(awaited.ReplicationFactorMin, w.set.Pin) {
 		return true
 	}
 	needed := max(1, awaited.ReplicationFactorMin)
@@ -170,9 +197,9 @@ func (c *Decider) shardsInstead(ctx context.Context, pin api.Pin) agreement.Comm
 	if err != nil || wanted.Form == "" || pin.Sharding != nil || pin.IsEverywhere() {
 		return nil
 	}
-	change := sharding.Request{Current: set.Pin, Owner: true, Erasure: wanted.Form.Code(), ShardSize: set.ShardSize(),
-		Holders: sync.OnceValue(func() api.GlobalPinInfo { return c.holderStatuses(ctx, pin) })}.Change()
-	if change == nil || change.To.State != api.ShardsBuilding {
+	change, _ := c.nextForm(ctx, &claimWrite{by: placer{holders: c.holderStatuses}}, set.Pin,
+		transition.Wanted{Form: wanted.Form, Owner: true, ShardSize: set.ShardSize()}, transition.NoRoom)
+	if change == nil {
 		return nil
 	}
 	return state.PinCommand{Pin: set.Pin, Expect: set.Pin.Revision, At: c.deps.Wall(), Sharding: change}

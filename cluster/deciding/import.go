@@ -1,6 +1,7 @@
 package deciding
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -29,13 +30,15 @@ func (c *Decider) planImport(ctx context.Context, line *api.BulkLine, caller api
 	cmd, err := c.planImportedClaim(ctx, line, caller, set, now, by)
 	if errors.Is(err, agreement.ErrNothingToDo) && set.Pin.Sharding != nil {
 		form := state.PinCommand{Pin: set.Pin, Expect: set.Pin.Revision, RequestID: line.RequestID, At: now}
-		form.Sharding, err = c.restoredForm(line, &form.Pin)
-		if put := set.Unrecorded(); err == nil && len(put) > 0 && promise.FormOf(form.Pin.Sharding) != promise.FormOf(set.Pin.Sharding) {
+		if form.Sharding, err = c.importedForm(ctx, line, set.Pin, &form.Pin); form.Sharding == nil {
+			return nil, cmp.Or(err, agreement.ErrNothingToDo)
+		}
+		if put := set.Unrecorded(); len(put) > 0 && promise.FormOf(form.Pin.Sharding) != promise.FormOf(set.Pin.Sharding) {
 			// The restore lacked peers for the form that these claims still ask for.
 			return state.ClaimCommand{Cid: set.Cid.Cid, Pin: &form.Pin, Expect: form.Expect, Put: put, RequestID: line.RequestID,
 				At: now, NoQuota: true, Sharding: form.Sharding}, nil
 		}
-		return form, err
+		return form, nil
 	}
 	if err != nil {
 		return nil, err
@@ -191,7 +194,7 @@ func (c *Decider) planTrashImport(ctx context.Context, line *api.BulkLine, calle
 // placeImported returns cmd, which stores the claim of line in a form, with the form and holders of its pin.
 func (c *Decider) placeImported(ctx context.Context, cmd state.ClaimCommand, line *api.BulkLine, set claims.Set, form api.Form,
 	by placer) (state.ClaimCommand, error) {
-	change, err := c.importedForm(line, set.Pin, cmd.Pin)
+	change, err := c.importedForm(ctx, line, set.Pin, cmd.Pin)
 	if change != nil {
 		if cmd.Sharding = change; set.RecordsForms { // even whole copies, which the saved pin did not have yet
 			cmd.Put[len(cmd.Put)-1].Form = form

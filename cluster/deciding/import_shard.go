@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/transition"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -72,59 +73,16 @@ func importedClaimForm(line *api.BulkLine, set *claims.Set, namespace string) ap
 	return promise.FormOf(line.Import.Sharding)
 }
 
-// importedForm sets the Sharding of next, which replaces current, and returns the change or nil. A pin of the
-// entire DAG keeps its form. A next layout is not imported; the leader builds another if the claims ask for it.
-//
-// A layout with a lease has just been written from a content backup. If that had every block, it replaces other
-// shards. It is stored as unfinished, so that a holder checks and measures it.
-//
-// The blocks of any other layout may have been removed since the export. It is stored as unfinished too, until the
-// leader has found its shards complete or has had new ones built (INV-FORM).
-func (c *Decider) importedForm(line *api.BulkLine, current api.Pin, next *api.Pin) (*state.ShardingChange, error) {
-	saved := line.Import.Sharding
-	next.Sharding = current.Sharding
-	if saved == nil || next.Mode.MaxDepth() >= 0 || current.Sharding != nil && current.Sharding.Layout == saved.Layout {
+// importedForm sets the Sharding of next, which replaces current, and returns the change or nil.
+func (c *Decider) importedForm(ctx context.Context, line *api.BulkLine, current api.Pin, next *api.Pin) (*state.ShardingChange, error) {
+	if next.Sharding = current.Sharding; line.Import.Sharding == nil || next.Mode.MaxDepth() >= 0 {
 		return nil, nil
 	}
-	lease, err := c.deps.State.Record(state.RecordKey{Kind: state.ShardLeaseKind, Name: saved.Layout})
-	leased := lease.Revision != 0
-	isNew := current.Revision == 0 || current.Mode.MaxDepth() >= 0 && current.Sharding == nil
-	if err != nil {
-		return nil, err
+	change, err := c.nextForm(ctx, &claimWrite{}, current, transition.Wanted{Given: line.Import.Sharding}, transition.Import)
+	if change != nil {
+		next.Sharding = change.To
 	}
-	if replaces := leased && saved.Complete() && current.RootOnly(); !isNew && !replaces {
-		return c.resumedForm(*saved, next)
-	}
-	next.Sharding = new(*saved)
-	next.Sharding.Next, next.Sharding.Base = nil, ""
-	if saved.Complete() && saved.Shards == 0 {
-		next.Sharding = &api.Sharding{State: api.ShardsBuilding, Layout: saved.Layout, ShardSize: saved.ShardSize, Erasure: saved.Erasure}
-	} else if saved.State == api.ShardsStored {
-		next.Sharding.State = api.ShardsBuilding
-	}
-	return &state.ShardingChange{To: next.Sharding, Leased: leased}, nil
-}
-
-// resumedForm gives a pin its saved layout again if an earlier import stopped before the shards, and the leader has
-// begun to build others. That build cannot end if some blocks must be decoded from the saved parity. Whole copies
-// that the pin has meanwhile stay until the saved layout is complete.
-func (c *Decider) resumedForm(saved api.Sharding, pin *api.Pin) (*state.ShardingChange, error) {
-	now := pin.Sharding
-	if now == nil || now.Complete() || now.Base != saved.Layout || now.Erasure != saved.Erasure {
-		return nil, nil
-	}
-	if imported, err := c.countShards(saved.Layout); err != nil || imported >= saved.Shards {
-		return nil, err
-	}
-	built, err := c.countShards(now.Layout)
-	if err != nil {
-		return nil, err
-	}
-	if saved.State, saved.Next, saved.Base = now.State, nil, ""; built > 0 {
-		saved.Base = now.Layout
-	}
-	pin.Sharding = &saved
-	return &state.ShardingChange{To: pin.Sharding}, nil
+	return change, err
 }
 
 func (c *Decider) countShards(layout string) (n uint64, _ error) {
@@ -135,14 +93,4 @@ func (c *Decider) countShards(layout string) (n uint64, _ error) {
 		n++
 	}
 	return n, nil
-}
-
-// restoredForm is importedForm for a pin that otherwise stays as it is. It fails with agreement.ErrNothingToDo
-// if the form stays too.
-func (c *Decider) restoredForm(line *api.BulkLine, pin *api.Pin) (*state.ShardingChange, error) {
-	change, err := c.importedForm(line, *pin, pin)
-	if change == nil {
-		return nil, cmp.Or(err, agreement.ErrNothingToDo)
-	}
-	return change, nil
 }

@@ -5,18 +5,17 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/transition"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// refetch returns the change with which a pin by CID fetches content whose shards are lost, or nil. Repair cannot
-// do that, because no node outside the cluster has the manifest of a shard.
-func (w *claimWrite) refetch(ctx context.Context) *state.ShardingChange {
+// refetch returns the change with which a pin by CID fetches content whose shards are lost, or nil.
+func (c *Decider) refetch(ctx context.Context, w *claimWrite) (*state.ShardingChange, error) {
 	byCID := w.req.Revision == 0 && w.req.Shards == nil && len(w.req.Allocations) == 0 && w.claim.Options.Mode.MaxDepth() < 0
-	if !byCID || !w.set.RecordsForms || !hasFinalShards(&w.set.Pin) || !w.by.unreadable(ctx, w.set.Pin) {
-		return nil
+	if !byCID || !w.set.RecordsForms || w.set.Pin.Sharding == nil {
+		return nil, nil
 	}
-	return &state.ShardingChange{To: sharding.Refetched(*w.set.Pin.Sharding)}
+	return c.nextForm(ctx, w, w.set.Pin, transition.Wanted{}, transition.PinAgain)
 }
 
 // hasFinalShards reports whether a pin is stored in shards, and no build or conversion is fetching its blocks.

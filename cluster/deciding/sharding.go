@@ -30,22 +30,22 @@ func (c *Decider) checkShardOptions(options *api.PinOptions) error {
 	return cmp.Or(sharding.CheckMembers(options.Erasure, len(c.members())), options.Validate())
 }
 
-// addedEnough implements sharding.Request.Enough. The old shards may only be out of reach, so each new one
+// addedEnough answers transition.AddEnough. The old shards may only be out of reach, so each new one
 // must have as many holders as a write to the pin waits for.
-func (c *Decider) addedEnough(req *api.PinRequest, current api.Pin) bool {
+func (c *Decider) addedEnough(built *api.Sharding, current api.Pin) bool {
 	wanted := writeack.Wanted(current.PinOptions)
-	for shard, err := range c.deps.State.Shards(req.Shards.Layout) {
-		if err != nil || len(shard.Allocations)+req.Shards.Erasure.Parity() < wanted {
+	for shard, err := range c.deps.State.Shards(built.Layout) {
+		if err != nil || len(shard.Allocations)+built.Erasure.Parity() < wanted {
 			return false
 		}
 	}
 	return true
 }
 
-// needsAddedShards implements sharding.Request.Needed.
-func (c *Decider) needsAddedShards(ctx context.Context, req *api.PinRequest, current api.Pin, awaited api.PinOptions) bool {
+// needsAddedShards answers transition.AddNeeded for an add of shards with the code built.
+func (c *Decider) needsAddedShards(ctx context.Context, built api.Erasure, current api.Pin, awaited api.PinOptions) bool {
 	wanted := writeack.Wanted(current.PinOptions)
-	switch old, built := current.Sharding.Erasure, req.Shards.Erasure; {
+	switch old := current.Sharding.Erasure; {
 	case built != "" && built == old:
 		wanted = built.Copies()
 	case built != "": // a stripe is written with at least k+1 shards

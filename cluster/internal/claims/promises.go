@@ -1,11 +1,11 @@
 package claims
 
 import (
-	"crypto/rand"
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/transition"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -111,14 +111,14 @@ func (s Set) copiesDespiteTags() (copies int) {
 	return copies
 }
 
-// Conversion returns the Sharding with which whole copies get the form that the claims ask for, or nil. Content
-// that is not complete for any of them waits for the meter.
-func (s Set) Conversion() *api.Sharding {
+// Conversion returns the shards that the claims ask for in place of whole copies. Its Form is empty if they ask for
+// none. Content that is not complete for any of them waits for the meter.
+func (s Set) Conversion() transition.Wanted {
 	form := s.Wanted().Form
 	if form == "" || form == api.FormWhole || !slices.ContainsFunc(s.Claims, func(claim api.Claim) bool { return !claim.Pending && isRecursive(&claim) }) {
-		return nil
+		return transition.Wanted{}
 	}
-	return &api.Sharding{State: api.ShardsSplitting, Layout: rand.Text(), ShardSize: s.ShardSize(), Erasure: form.Code()}
+	return transition.Wanted{Form: form, ShardSize: s.ShardSize()}
 }
 
 // MinTenantShardSize keeps a tenant from multiplying the entries of the pinset, which no quota counts.

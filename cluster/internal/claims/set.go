@@ -2,12 +2,14 @@ package claims
 
 import (
 	"cmp"
+	"crypto/rand"
 	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/transition"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -143,8 +145,9 @@ func (s Set) Change(put, remove []api.Claim, members func() []peer.ID, now time.
 		}
 	}
 	if s.Pin.Sharding == nil {
-		if to := rest.Conversion(); to != nil {
-			cmd.Sharding = &state.ShardingChange{To: to}
+		if wanted := rest.Conversion(); wanted.Form != "" {
+			wanted.Layout = rand.Text()
+			cmd.Sharding = transition.Next(s.Pin, wanted, nil, transition.Claims).Change
 		}
 	}
 	switch {

@@ -8,29 +8,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/factors"
 )
 
-// withTarget returns now with another Target.
-func withTarget(now, target api.Sharding) *api.Sharding {
-	if now.State != api.ShardsStored {
-		return &target
-	}
-	now.Next = &api.NextLayout{Layout: target.Layout, ShardSize: target.ShardSize, Erasure: target.Erasure, Shards: target.Shards,
-		Verified: target.Verified, Problem: target.Problem}
-	return &now
-}
-
-// recode returns the form that leads from now to a layout with another code than its Target. It returns nil
-// while a layout that is not in the state sharded may have the only copy of some blocks.
-func recode(now, layout api.Sharding) *api.Sharding {
-	switch {
-	case now.State == api.ShardsStored && now.Erasure == layout.Erasure:
-		return inState(now, now.State)
-	case now.State == api.ShardsStored, now.State == api.ShardsSplitting && now.Shards == 0:
-		layout.Base = now.Base
-		return withTarget(now, *inState(layout, api.ShardsSplitting))
-	}
-	return nil
-}
-
 // ownMaximum returns the maximum replication factor that a pin needs in a form, without Sharding.RootHolders.
 func (l *Leader) ownMaximum(set claims.Set, form api.Form) int {
 	pin := set.Pin

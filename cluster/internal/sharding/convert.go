@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/transition"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -57,7 +58,7 @@ func formOf(req ops.ConvertRequest) api.Form {
 
 // planConversion returns the command that gives the caller's claims another form, and the pin too if the other
 // claims allow it. It returns nil if nothing changes.
-func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.ConvertRequest) (cmd agreement.Command, _ error) {
+func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.ConvertRequest) (agreement.Command, error) {
 	by, form := caller.Of(ctx), formOf(req)
 	if form != api.FormWhole {
 		if err := cmp.Or(checkShards(by, set, req), l.checkAllowed(by, set, req.Erasure)); err != nil {
@@ -76,16 +77,13 @@ func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.Con
 		next.Pin.PinOptions, next.Pin.Inherited = next.Claims[0].Options, next.Claims[0].Inherited
 	}
 	present := promise.FormOf(set.Pin.Sharding)
-	waits, _ := l.needsNext(ctx, set.Pin)
-	waits = waits && form != present
-	switch decides := Decides(by, next, form); {
-	case waits && set.RecordsForms: // the leader converts it afterwards
-	case waits:
+	wanted := transition.Wanted{Form: form, ShardSize: req.ShardSize, MinShardSize: MinSize(by), Owner: Decides(by, next, form)}
+	if form == api.FormWhole && !by.May(api.ScopeAdmin) && set.Shared(by.In()) { // the shards stay if they serve all claims
+		wanted.Owner = false
+	}
+	cmd, waits, err := l.changeForm(ctx, next, wanted, transition.Convert)
+	if waits && !set.RecordsForms { // otherwise the leader converts it afterwards
 		err = api.Errorf(api.CodeConflict, "%s needs its new shards, because the old ones have too few copies; convert it when those are complete", req.Cid)
-	case form != api.FormWhole:
-		cmd, err = l.toShards(ctx, next, decides, req.ShardSize, req.Erasure)
-	case decides && (by.May(api.ScopeAdmin) || !set.Shared(by.In())): // otherwise the shards stay if they serve all claims
-		cmd, err = l.toWhole(ctx, next)
 	}
 	notNow := errors.Is(err, api.ErrConflict) && req.ShardSize == 0 || errors.Is(err, api.ErrNotEnoughPeers)
 	if notNow && set.RecordsForms && set.Pin.Claimed && (set.Shared(by.In()) || cmp.Or(set.FormOf(by.In()), present) != present) {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
@@ -26,45 +28,28 @@ const (
 	gone            // the holders have looked for some blocks in vain
 )
 
-// lostShard reports whether a build that has stopped must start again in a new layout: a holder collected a shard
-// just before it was pinned, an import named shards that no longer exist, or holders are lost.
-func (l *Leader) lostShard(ctx context.Context, pin api.Pin, layout api.Sharding) (bool, error) {
+// lostShard returns the loss for which a build that has stopped may start again in a new layout: a holder collected a
+// shard just before it was pinned, an import named shards that no longer exist, or holders have long been out of reach.
+func (l *Leader) lostShard(ctx context.Context, pin api.Pin, layout api.Sharding) (loss, error) {
 	since := l.unreadable[layout.Layout]
 	delete(l.unreadable, layout.Layout)
 	if layout.Shards == 0 && layout.Problem == "" && since.IsZero() && (layout.State != api.ShardsBuilding || l.statusOf(ctx, pin).Failed == 0) {
-		return false, nil
+		return noLoss, nil
 	}
 	shards, err := l.shardsOf(layout.Layout)
-	if err != nil {
-		return false, err
-	}
 	found, missing := outOfReach, uint64(len(shards)) < layout.Shards
-	if !missing {
+	if err == nil && !missing {
 		found, err = l.lossOf(ctx, layout)
 	}
 	if err != nil || found != outOfReach {
-		return found == gone, err
+		return found, err
 	}
-	if since.IsZero() {
-		since = time.Now()
+	l.unreadable[layout.Layout] = cmp.Or(since, time.Now())
+	if waited := time.Since(l.unreadable[layout.Layout]); waited >= importPatience ||
+		waited >= holderPatience && !missing && (layout.Erasure == "" || l.checkPeers(ctx, pin, layout.Erasure) == nil) {
+		return outOfReach, nil
 	}
-	l.unreadable[layout.Layout] = since
-	waited := time.Since(since)
-	return waited >= importPatience ||
-		waited >= holderPatience && !missing && (layout.Erasure == "" || l.checkPeers(ctx, pin, layout.Erasure) == nil), nil
-}
-
-// Refetched returns the form in which a finished layout is built again, from any node that has the content. Its
-// shards may only be out of reach, so they stay in use until the new ones are complete (INV-FORM).
-func Refetched(now api.Sharding) *api.Sharding {
-	return withTarget(now, *newLayout(now.ShardSize, now.Erasure))
-}
-
-// refetchIsNeedless reports whether the old shards of a pin that is being Refetched can be read again. Their repair
-// moves fewer bytes than the rest of the build.
-func (l *Leader) refetchIsNeedless(ctx context.Context, pin api.Pin) bool {
-	next := pin.Sharding.Next
-	return next != nil && next.Erasure == pin.Sharding.Erasure && next.Shards == 0 && CopiesOf(ctx, l.Ask, pin) > 0
+	return noLoss, nil
 }
 
 // CopiesOf returns the complete copies that the present shards of a pin are known to amount to.
@@ -140,6 +125,20 @@ func (l *Leader) everyReplacement(ctx context.Context, layout string,
 		all = time.Since(since) >= holderPatience
 	}
 	return all, found, err
+}
+
+// isAway reports whether a pin or shard has no complete copy, and a holder that does not answer and is still a member.
+func (l *Leader) isAway(s copies.Summary) bool {
+	return !s.HasCopy() && s.Any(func(h copies.Holder) bool {
+		id, _ := peer.Decode(h.Peer) // a malformed ID is no member
+		_, isMember, err := l.State.Member(id)
+		return (isMember || err != nil) && h.State() == copies.Unreachable
+	})
+}
+
+func (l *Leader) shardIsAway(ctx context.Context, layout string) (bool, error) {
+	none, _, err := l.everyShard(ctx, layout, func(shard copies.Summary) bool { return !l.isAway(shard) })
+	return !none, cmp.Or(err, ctx.Err())
 }
 
 // lossOf returns the loss of the worst shard or stripe of a layout.

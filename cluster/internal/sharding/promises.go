@@ -2,12 +2,12 @@ package sharding
 
 import (
 	"context"
-	"errors"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/transition"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -56,12 +56,11 @@ func (l *Leader) towardPromises(ctx context.Context, set claims.Set) (agreement.
 	if next.Form == "" || next.Form == present {
 		return nil, nil
 	}
-	needed, unreadable := l.needsNext(ctx, pin)
-	if needed {
-		return nil, nil
+	follow := func() (agreement.Command, bool, error) {
+		return l.changeForm(ctx, set, transition.Wanted{Form: next.Form, Owner: true}, transition.Claims)
 	}
 	if next.Form == api.FormWhole && now.State != api.ShardsBuilding {
-		if cmd, err := l.toWhole(ctx, set); err == nil && (!pin.IsEverywhere() || l.holdersHaveRoom(pin, now.Bytes)) {
+		if cmd, waits, err := follow(); waits || err == nil && (!pin.IsEverywhere() || l.holdersHaveRoom(pin, now.Bytes)) {
 			return recording(set, cmd), nil
 		}
 		if next = wanted.InShards; next.Form == "" { // the shards stay, and must be safe enough
@@ -71,51 +70,15 @@ func (l *Leader) towardPromises(ctx context.Context, set claims.Set) (agreement.
 			return nil, nil
 		}
 	}
-	var to *api.Sharding
-	switch code := next.Form.Code(); now.State {
-	case api.ShardsStored:
-		if to = recode(now, *newLayout(now.Target().ShardSize, code)); unreadable && to.Next == nil {
-			to = Refetched(now)
-		}
-	case api.ShardsJoining:
-		if now.Erasure != code {
-			return nil, nil // see nextStep
-		}
-		return l.toShards(ctx, set, true, now.ShardSize, code)
-	case api.ShardsSplitting: // its whole copies must not give way to a weaker code
-		now.Erasure = code
-		to = restarted(now)
-	default: // a build goes on while it can, because whole copies of an unknown size may fit nowhere
-		if now.Shards > 0 || l.hasPeersFor(ctx, pin, now.Erasure) {
-			return nil, nil
-		}
-		if to = FromWholeCopies(now); next.Form != api.FormWhole {
-			now.Erasure = code
-			to = restarted(now)
-		}
+	cmd, _, err := follow()
+	move, moves := cmd.(state.PinCommand)
+	if !moves || now.State == api.ShardsJoining {
+		return cmd, err
 	}
 	if next.Form.Code() == "" && !pin.IsEverywhere() {
-		pin.ReplicationFactorMax = max(pin.ReplicationFactorMax, next.Copies)
+		move.Pin.ReplicationFactorMax = max(pin.ReplicationFactorMax, next.Copies)
 	}
-	return recording(set, l.withSharding(pin, to)), nil
-}
-
-// needsNext reports whether the next layout of a pin must be finished although the claims want another form, because
-// the present shards are below the pin's minimum (INV-FORM). unreadable is about those shards.
-func (l *Leader) needsNext(ctx context.Context, pin api.Pin) (needed, unreadable bool) {
-	if pin.Sharding == nil || pin.Sharding.Next == nil {
-		return false, false
-	}
-	next, have := pin.Sharding.Next, CopiesOf(ctx, l.Ask, pin)
-	canEnd := have == 0 && next.Shards > 0 || l.hasPeersFor(ctx, pin, next.Erasure)
-	if have > 0 && next.Shards == 0 && next.Problem != "" { // it may take the space that their repair needs
-		canEnd = false
-	}
-	return have < max(1, pin.ReplicationFactorMin) && canEnd, have == 0
-}
-
-func (l *Leader) hasPeersFor(ctx context.Context, pin api.Pin, code api.Erasure) bool {
-	return code == "" || !errors.Is(l.checkPeers(ctx, pin, code), api.ErrNotEnoughPeers)
+	return recording(set, move), nil
 }
 
 // recording makes a change of form that the claims in set did not ask for also store the forms that they did.

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/transition"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
@@ -38,7 +39,9 @@ func (l *Leader) reportBuild(ctx context.Context, report ops.BuildReport) error 
 			if holders := pin.Allocations; len(holders) > 1 { // by another builder
 				pin.Allocations = slices.Concat(holders[1:], holders[:1])
 			}
-			return l.withSharding(pin, restarted(*withTarget(*pin.Sharding, next))), nil
+			pin.Sharding = transition.WithTarget(*pin.Sharding, next)
+			cmd, _, err := l.changeForm(ctx, claims.Set{Pin: pin}, transition.Wanted{}, transition.WrongParity)
+			return cmd, err
 		case next.Problem != "":
 		case report.Verified:
 			next.Verified = next.Shards > 0
@@ -55,7 +58,7 @@ func (l *Leader) reportBuild(ctx context.Context, report ops.BuildReport) error 
 		if next == *target {
 			return nil, nil
 		}
-		return l.withSharding(pin, withTarget(*pin.Sharding, next)), nil
+		return l.withSharding(pin, transition.WithTarget(*pin.Sharding, next)), nil
 	})
 }
 
@@ -67,7 +70,7 @@ func (l *Leader) advance(ctx context.Context, pin api.Pin) error {
 	}
 	cmd, err := l.towardPromises(ctx, set)
 	if cmd == nil && err == nil {
-		cmd, err = l.nextStep(ctx, set)
+		cmd, _, err = l.changeForm(ctx, set, set.Conversion(), transition.Review)
 	}
 	if cmd == nil || err != nil {
 		return err
@@ -80,57 +83,16 @@ func (l *Leader) advance(ctx context.Context, pin api.Pin) error {
 	})
 }
 
-// nextStep returns the command that continues the build or the conversion of a pin, or nil.
-func (l *Leader) nextStep(ctx context.Context, set claims.Set) (agreement.Command, error) {
-	pin := set.Pin
-	to, ready, err := l.nextForm(ctx, pin)
-	switch {
-	case err != nil || !ready:
-		return nil, err
-	case to == nil: // the claim that needed whole copies may have left
-		to = set.Conversion()
-	case to.RootHolders() != pin.Sharding.RootHolders() && !pin.IsEverywhere():
-		pin = l.withRootHolders(set, to)
-	}
-	return l.withSharding(pin, to), nil
-}
-
-// nextForm lets one form replace the other as a version of a pin replaces an earlier one: once it has as many
+// wholeReady lets whole copies replace shards as a version of a pin replaces an earlier one: once they have as many
 // complete copies, or all that the pin asks for (INV-FORM).
-func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, ready bool, err error) {
-	now := *pin.Sharding
-	if now.State == api.ShardsJoining || pin.Mode.MaxDepth() >= 0 {
-		whole := l.statusOf(ctx, pin)
-		if ready = whole.MinimumReached(); ready && now.Erasure != "" {
-			ready = mayReplaceStripes(whole, now.Erasure)
-		} else if ready {
-			ready, _, err = l.everyReplacement(ctx, now.Layout, func(shard copies.Summary) (next, old copies.Summary, ok bool) {
-				return whole, shard, true
-			})
-		}
-		return nil, ready, err
+func (l *Leader) wholeReady(ctx context.Context, whole copies.Summary, now api.Sharding) (bool, error) {
+	if !whole.MinimumReached() || now.Erasure != "" {
+		return mayReplaceStripes(whole, now.Erasure), nil
 	}
-	if some, err := l.hasShards(now.Layout); err != nil || !some && now.Shards == 0 {
-		return nil, false, err
-	}
-	if refused, err := l.refusedForSize(ctx, pin); err != nil || refused {
-		return inState(*newLayout(now.ShardSize, now.Erasure), api.ShardsBuilding), refused, err
-	}
-	target := *now.Target()
-	if target.Complete() {
-		return nil, false, nil
-	}
-	if l.refetchIsNeedless(ctx, pin) {
-		return inState(now, now.State), true, nil
-	}
-	if ready, err := l.shardsReady(ctx, pin, target); err != nil || ready {
-		target.Base = ""
-		return inState(target, api.ShardsStored), ready, err
-	}
-	if ready, err = l.lostShard(ctx, pin, target); ready && l.needsWholeCopies(ctx, pin) {
-		return FromWholeCopies(now), true, err
-	}
-	return restarted(now), ready, err
+	ready, _, err := l.everyReplacement(ctx, now.Layout, func(shard copies.Summary) (next, old copies.Summary, ok bool) {
+		return whole, shard, true
+	})
+	return ready, err
 }
 
 // mayReplaceStripes reports whether a pin or shard has as many complete copies as a code equals, or all that it asks for.
@@ -140,14 +102,8 @@ func mayReplaceStripes(s copies.Summary, code api.Erasure) bool {
 
 // shardsReady reports whether a pin needs nothing but the shards of a layout.
 func (l *Leader) shardsReady(ctx context.Context, pin api.Pin, layout api.Sharding) (bool, error) {
-	if layout.Shards == 0 {
-		return false, nil
-	}
 	if layout.Erasure != "" {
-		if ready, err := l.stripesReady(ctx, pin, layout); ready || err != nil || layout.State != api.ShardsSplitting {
-			return ready, err
-		}
-		return l.outlivedOldForm(ctx, pin, layout)
+		return l.stripesReady(ctx, pin, layout)
 	}
 	var whole copies.Summary
 	if !pin.RootOnly() {

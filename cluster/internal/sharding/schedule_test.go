@@ -233,6 +233,25 @@ func TestBuildWithSilentHoldersStartsAgainInTime(t *testing.T) {
 	})
 }
 
+// The pin already has a base, so a new layout would drop the present one.
+func TestSilenceDropsNoShardsOfABuild(t *testing.T) {
+	inTerm(t, func(m *term) {
+		m.holder = peer.ID(namedCid("silent").Hash())
+		m.apply(state.CreateTokenCommand{ExpiresAt: time.Now().Add(time.Hour)},
+			state.JoinCommand{At: time.Now(), Member: api.Member{ID: m.holder, Name: "silent", CommandVersion: state.CommandVersion}})
+		m.status.Store(api.StatusClusterError)
+		m.apply(m.write("a", &api.Sharding{State: api.ShardsBuilding, Layout: "a", ShardSize: api.MinShardSize, Shards: 1, Blocks: 1, Bytes: 1, Base: "old"}))
+		m.addShard("a")
+		if _, _, unused := m.run(2 * importPatience); m.stored("a").Sharding.Layout != "a" || len(unused) > 0 {
+			t.Fatalf("the pin is %+v, and %v are unused", m.stored("a").Sharding, unused)
+		}
+		m.apply(state.RemoveMemberCommand{ID: m.holder})
+		if m.run(time.Minute); m.stored("a").Sharding.Layout == "a" {
+			t.Errorf("after the removal of its holder, the pin is %+v", m.stored("a").Sharding)
+		}
+	})
+}
+
 func TestSweepFindsEveryUnusedLayout(t *testing.T) {
 	for _, otherWrites := range []int{0, minFeedBatch} {
 		inTerm(t, func(m *term) {

@@ -111,8 +111,6 @@ func (l *Leader) stripesReady(ctx context.Context, pin api.Pin, layout api.Shard
 		members, undecided := l.Pins.Look(nil) // after an import or a loss there may be fewer than the code needs
 		members = slices.DeleteFunc(members, func(c allocator.Candidate) bool { return !c.Live && !undecided })
 		needed = min(needed, max(1, pin.ReplicationFactorMin-1), max(0, len(members)-layout.Erasure.Data()))
-	} else if !layout.Verified {
-		return false, nil
 	}
 	ready, found, err := l.everyStripe(ctx, layout, func(s copies.Stripe) bool { return s.Survives() >= needed })
 	return ready && found >= layout.Shards && ctx.Err() == nil, err

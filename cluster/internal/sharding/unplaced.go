@@ -1,13 +1,13 @@
 package sharding
 
 import (
-	"context"
 	"math"
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/transition"
 )
 
 // headroom is how many times the declared size of a new pin must fit on its holders. The sizes of other new pins are
@@ -19,22 +19,18 @@ const headroom = 10
 func (l *Leader) whileUnplaced(pin api.Pin, declared uint64) (agreement.Command, error) {
 	candidates, undecided := l.Pins.Look(nil)
 	live := slices.DeleteFunc(slices.Clone(candidates), func(c allocator.Candidate) bool { return !c.Live })
-	now := *pin.Sharding
-	if now.State != api.ShardsBuilding || undecided || len(live) >= now.Erasure.Width() ||
-		declared == 0 || declared > math.MaxInt64/headroom || !l.holdersHaveRoom(pin, headroom*declared) {
-		return nil, nil
+	fits := !undecided && len(live) < pin.Sharding.Erasure.Width() &&
+		declared > 0 && declared <= math.MaxInt64/headroom && l.holdersHaveRoom(pin, headroom*declared)
+	if step := transition.Next(pin, transition.Wanted{}, transition.Facts{transition.WholeFits: fits}, transition.Unplaced); step.Change != nil {
+		return l.withSharding(pin, step.Change.To), nil
 	}
-	return l.withSharding(pin, inState(now, api.ShardsSplitting)), nil
+	return nil, nil
 }
 
-// needsWholeCopies reports whether a pin without any complete form has too few peers for new stripes, and holders with
-// room for all unfinished pins, since those of one import fail together. They then fetch its blocks while these exist.
-func (l *Leader) needsWholeCopies(ctx context.Context, pin api.Pin) bool {
-	now := pin.Sharding
-	if now.State != api.ShardsBuilding || now.Bytes == 0 || l.hasPeersFor(ctx, pin, now.Erasure) {
-		return false
-	}
-	if shards, err := l.shardsOf(now.Layout); err != nil || uint64(len(shards)) < now.Shards {
+// unbuiltPinsFit reports whether the holders of a pin that is building have room for all unfinished pins, since those
+// of one import fail together.
+func (l *Leader) unbuiltPinsFit(pin api.Pin) bool {
+	if shards, err := l.shardsOf(pin.Sharding.Layout); err != nil || uint64(len(shards)) < pin.Sharding.Shards {
 		return false // a second import can resume only a pin in this state
 	}
 	return l.holdersHaveRoom(pin, l.unbuiltBytes)

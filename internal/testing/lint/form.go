@@ -14,6 +14,7 @@ var formUsers = []string{
 	"api", "state", "internal/shard", "internal/pinset/layout", "internal/replica/copies", "internal/testing", "test",
 	// Choosing and changing a form.
 	"cluster/deciding", "cluster/internal/claims", "cluster/internal/meter/settle.go", "cluster/internal/sharding", "internal/pinset/promise",
+	"internal/pinset/transition",
 	// Storing and reading the blocks, and collecting the statuses of shards.
 	"adder", "node", "internal/content/reuse/verify.go", "internal/daemon/shard_decode.go", "internal/daemon/shard_index.go", "cluster/asking",
 	// Import and export.
