@@ -34,6 +34,11 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 	if err := s.sealAll(ctx); err != nil {
 		return err
 	}
+	// Indexing brings back deleted blocks, so it must not repeat for a pack with a bad sector.
+	s.rescan(func(number uint64, on *diskset.Volume) bool {
+		_, err := s.readPack(number)
+		return err == nil && on.Writable()
+	})
 	packs, seen, err := s.survey(ctx, func(number uint64, on *diskset.Volume) bool { return !s.unparsed[number] && on.Writable() })
 	if err != nil {
 		return err

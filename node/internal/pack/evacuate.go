@@ -35,11 +35,14 @@ func (s *Store) Evacuate(ctx context.Context, v *diskset.Volume, corrupt Corrupt
 	writer := new(writescope.Scope)
 	defer writer.End()
 	ctx = writer.In(ctx)
-	e := &evacuation{store: s, from: v, corrupt: corrupt, unscanned: map[uint64]bool{}}
+	e := &evacuation{store: s, from: v, corrupt: corrupt}
 	if err := s.failedStats()[v].err; err != nil {
 		e.kept = fmt.Errorf("%w; if other peers have its blocks, retire the disk with --force", err)
 	}
-	e.rescan()
+	e.unscanned = s.rescan(func(_ uint64, on *diskset.Volume) bool { return on == v })
+	for number, err := range e.unscanned {
+		e.kept = fmt.Errorf("%s: %w; if other peers have its blocks, retire the disk with --force", pathOn(v, number), err)
+	}
 	packs, seen, err := s.survey(ctx, func(_ uint64, on *diskset.Volume) bool { return on == v })
 	if err != nil {
 		return err
@@ -69,26 +72,26 @@ type evacuation struct {
 	from    *diskset.Volume
 	corrupt Corruption
 
-	unscanned  map[uint64]bool // packs that may hold more blocks than the index has
-	unreadable int             // blocks
-	kept       error           // why a pack without unreadable blocks stays
+	unscanned  map[uint64]error // packs that may hold more blocks than the index has
+	unreadable int              // blocks
+	kept       error            // why a pack without unreadable blocks stays
 }
 
-// rescan indexes the unparsed packs again, because a read may have failed the first time.
-func (e *evacuation) rescan() {
-	s := e.store
+// rescan indexes the unparsed packs that match again, because a read may have failed the first time.
+// It returns the errors by pack.
+func (s *Store) rescan(match func(number uint64, on *diskset.Volume) bool) map[uint64]error {
 	s.mu.RLock()
 	unparsed := slices.Collect(maps.Keys(s.unparsed))
 	s.mu.RUnlock()
+	failed := map[uint64]error{}
 	for _, number := range unparsed {
-		if s.volumeOf(number) != e.from {
-			continue
-		}
-		if err := s.indexFile(e.from, number); err != nil {
-			e.unscanned[number] = true
-			e.kept = fmt.Errorf("%s: %w; if other peers have its blocks, retire the disk with --force", pathOn(e.from, number), err)
+		if v := s.volumeOf(number); v != nil && match(number, v) {
+			if err := s.indexFile(v, number); err != nil {
+				failed[number] = err
+			}
 		}
 	}
+	return failed
 }
 
 func (s *Store) isUnparsed(number uint64) bool {
@@ -118,7 +121,7 @@ func (e *evacuation) empty(ctx context.Context, u *usage, copyBlocks func(contex
 	if err := copyBlocks(ctx, u); err != nil {
 		return err
 	}
-	if e.unreadable > before || e.unscanned[u.file] {
+	if e.unreadable > before || e.unscanned[u.file] != nil {
 		return s.Sync(ctx)
 	}
 	if err = s.release(ctx, u, !s.isUnparsed(u.file) && u.on.Writable()); errors.Is(err, errOnlyCopy) {

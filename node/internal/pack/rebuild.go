@@ -18,8 +18,12 @@ import (
 )
 
 // unparsedPrefix starts the keys that list the files that could not be read to the end when the
-// index was rebuilt. They may hold blocks that are not indexed, so they are never removed.
+// index was rebuilt. They may hold blocks that are not indexed, so they stay until a later scan succeeds.
 const unparsedPrefix = IndexPrefix + "!"
+
+func unparsedKey(number uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte(unparsedPrefix), number)
+}
 
 // diskPrefix starts the keys that list the disks whose packs are indexed, by ID. A disk that was absent
 // when the index was rebuilt has none, so its packs are indexed on its return and not taken for garbage.
@@ -64,10 +68,9 @@ func (s *Store) indexFile(v *diskset.Volume, number uint64) error {
 	if err := v.Err(); err != nil || failed != nil && !errors.Is(failed, errScanFailed) {
 		return cmp.Or(err, failed)
 	}
-	key := binary.BigEndian.AppendUint64([]byte(unparsedPrefix), number)
-	err := batch.Delete(key, nil)
+	err := batch.Delete(unparsedKey(number), nil)
 	if !ended {
-		err = batch.Set(key, nil, nil)
+		err = batch.Set(unparsedKey(number), nil, nil)
 	}
 	if err = errors.Join(err, batch.Commit(pebble.NoSync)); err != nil {
 		return err
@@ -102,9 +105,9 @@ func (r *watchedReader) ReadAt(data []byte, at int64) (int, error) {
 	return n, err
 }
 
-// scanFile calls yield with the location of each block in a file, without reading the data, and
+// parseFile calls yield with the location of each block in a file, without reading the data, and
 // reports whether it reached the end. A failed read is errScanFailed.
-func (s *Store) scanFile(number uint64, yield func(ds.Key, location) error) (ended bool, err error) {
+func (s *Store) parseFile(number uint64, yield func(ds.Key, location) error) (ended bool, err error) {
 	s.mu.RLock()
 	size := s.sealed[number].size
 	s.mu.RUnlock()

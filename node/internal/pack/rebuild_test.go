@@ -33,7 +33,7 @@ func TestRebuild(t *testing.T) {
 	shut(t, s)
 }
 
-// The rebuild prefers the intact one of two copies, and a file that it cannot parse is never compacted.
+// The rebuild prefers the intact one of two copies, and a file that ends in no block is compacted.
 func TestRebuildAfterCorruption(t *testing.T) {
 	for range 10 { // files are read in any order
 		fs := vfs.NewMem()
@@ -62,9 +62,10 @@ func TestRebuildAfterCorruption(t *testing.T) {
 			if err := s.CollectGarbage(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := fs.Stat(pathOn(s.disks.Own(), at.file)); err != nil {
-				t.Errorf("the file that has more than is known: %v", err)
+			if _, err := fs.Stat(pathOn(s.disks.Own(), at.file)); err == nil {
+				t.Error("the file stays although nothing in it is needed")
 			}
+			has(t, s, 5, func(i int) bool { return i == 4 })
 			shut(t, s)
 			s = open(t, fs)
 		}
