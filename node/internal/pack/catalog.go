@@ -74,10 +74,11 @@ func (s *Store) recordSize(v *diskset.Volume, number uint64, size int64) error {
 	batch := s.index.NewBatch()
 	defer batch.Close()
 	if length := decodeLength(value); !listed {
-		err = batch.Set(fileKey(number), nil, nil) // only a scan of the index can tell whether it is long enough
+		// Only a scan of the index can tell whether it is long enough.
+		err = errors.Join(batch.Set(fileKey(number), nil, nil), s.noteSeen(batch, number, 0))
 	} else if length != unknown && size >= length {
 		if size > length { // it may have been restored
-			err = batch.Set(fileKey(number), encodeLength(size), nil)
+			err = errors.Join(batch.Set(fileKey(number), encodeLength(size), nil), s.noteSeen(batch, number, length))
 		}
 		size = asRecorded
 	}
@@ -108,7 +109,7 @@ func withPrefix(prefix string) *pebble.IterOptions {
 	return &pebble.IterOptions{LowerBound: []byte(prefix), UpperBound: []byte(prefix + strings.Repeat("\xff", 9))}
 }
 
-// eachFile calls visit with the number and value of each key under filePrefix or placePrefix, in order.
+// eachFile calls visit with the number and value of each key under filePrefix, placePrefix or seenPrefix, in order.
 func (s *Store) eachFile(prefix string, visit func(number uint64, value []byte)) error {
 	iter, err := s.index.NewIter(withPrefix(prefix))
 	if err == nil {

@@ -14,7 +14,8 @@ import (
 )
 
 // CheckFiles compares the catalog with the directories of the disks that have opened since its last call.
-// Until then, a missing or truncated pack counts as complete, and one that the catalog lacks is ignored.
+// Until then, a missing or truncated pack counts as complete, and one that the catalog lacks is ignored. It
+// indexes the blocks of such packs, and those beyond a pack's recorded length.
 // It signals diskset.Set.Changed for each difference. Compaction waits for it.
 // A pack whose Stat has an I/O error counts as absent, and each call tries it again.
 func (s *Store) CheckFiles(ctx context.Context) error {
@@ -27,7 +28,8 @@ func (s *Store) CheckFiles(ctx context.Context) error {
 	}
 	defer unlock()
 	for v, failed := range s.failedStats() {
-		if err := s.statFiles(ctx, v, failed.numbers); err != nil && !v.Fenced() {
+		err := s.statFiles(ctx, v, failed.numbers)
+		if err = errors.Join(err, s.adoptUnseen(ctx, v)); err != nil && !v.Fenced() {
 			return err
 		}
 	}
@@ -105,8 +107,11 @@ func (s *Store) checkFiles(ctx context.Context) error {
 	if err := onEach(func(i int, v *diskset.Volume) (err error) { listed[i], err = s.dropUnlisted(ctx, v); return err }); err != nil {
 		return err
 	}
-	return onEach(func(i int, v *diskset.Volume) error {
-		if err := s.statFiles(ctx, v, listed[i]); err != nil {
+	if err := onEach(func(i int, v *diskset.Volume) error { return s.statFiles(ctx, v, listed[i]) }); err != nil {
+		return err
+	}
+	return onEach(func(_ int, v *diskset.Volume) error { // last, because it must know which copies are lost
+		if err := s.adoptUnseen(ctx, v); err != nil {
 			return err
 		}
 		s.mu.Lock()

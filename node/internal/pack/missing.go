@@ -106,7 +106,9 @@ func (m *Missing) Forget() (err error) {
 		switch {
 		case s.sizeOfFile(number) != length: // it has returned
 		case length == absent:
-			err = errors.Join(err, batch.Delete(fileKey(number), nil), batch.Set([]byte(forgottenKey), nil, nil))
+			recorded, _, failed := s.readKey(fileKey(number)) // noted so that a pack that returns needs no scan
+			err = errors.Join(err, failed, s.noteSeen(batch, number, decodeLength(recorded)),
+				batch.Delete(fileKey(number), nil), batch.Set([]byte(forgottenKey), nil, nil))
 		default:
 			err = errors.Join(err, batch.Set(fileKey(number), encodeLength(length), nil))
 		}

@@ -72,7 +72,7 @@ func (s *Store) indexFile(v *diskset.Volume, number uint64) error {
 	if !ended {
 		err = batch.Set(unparsedKey(number), nil, nil)
 	}
-	if err = errors.Join(err, batch.Commit(pebble.NoSync)); err != nil {
+	if err = errors.Join(err, batch.Delete(seenKey(number), nil), batch.Commit(pebble.NoSync)); err != nil {
 		return err
 	}
 	if ended {

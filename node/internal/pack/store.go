@@ -312,7 +312,7 @@ var errClosed = errors.New("the pack store is closed")
 
 // Close syncs and closes the files, and closes the disks. It does not close the database.
 func (s *Store) Close() error {
-	err := s.Sync(context.Background())
+	err := s.sealAll(context.Background())
 	s.disks.Close()
 	s.syncLock <- struct{}{}
 	defer func() { <-s.syncLock }()

@@ -53,7 +53,7 @@ func (s *Store) survey(ctx context.Context, match func(number uint64, on *diskse
 	s.mu.RLock()
 	packs := make([]tally, 0, len(s.sealed))
 	for number, f := range s.sealed {
-		if !f.on.Fenced() && match(number, f.on) {
+		if !f.on.Fenced() && s.unchecked[f.on.ID] != f.on && match(number, f.on) { // its disk may have returned since checkFiles
 			packs = append(packs, tally{file: number, size: f.size})
 		}
 	}

@@ -127,7 +127,10 @@ func (s *Store) commitIndex(blocks map[ds.Key]location, ended map[*file]bool) er
 			return fmt.Errorf("write pack index: %w", err)
 		}
 	}
-	for f := range ended {
+	for f, done := range ended {
+		if done { // including deleted blocks at its end, which would otherwise count as unknown
+			needed[f.number] = f.end
+		}
 		if f.indexed && needed[f.number] == 0 { // no new blocks, so keep the recorded length; a nonzero length is always larger than the recorded one
 			continue
 		}

@@ -26,6 +26,14 @@ func TestCrashTakesTheLastSeconds(t *testing.T) {
 		s = open(t, crashed)
 		defer shut(t, s)
 		has(t, s, 21, func(int) bool { return true })
-		has(t, s, 40, func(i int) bool { return i <= 20 })
+		// The rest of that block's pack is indexed too, if evictOldFiles has synced it.
+		last, err := s.find(blockOf(t, 20).Key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		has(t, s, 40, func(i int) bool {
+			at, err := s.find(blockOf(t, i).Key)
+			return i <= 20 || err == nil && at.file == last.file
+		})
 	})
 }
