@@ -277,6 +277,14 @@ func (c Config) withDetachableCallbacks() (out Config, release func()) {
 			return func(context.Context, func(api.Pin) bool) error { return errClosing }
 		}
 	}
+	if c.Cluster.Allocated != nil {
+		c.Cluster.Allocated = func(ctx context.Context, visit func(api.Pin) bool) error {
+			if config := target.Load(); config != nil {
+				return config.Cluster.Allocated(ctx, visit)
+			}
+			return errClosing
+		}
+	}
 	c.AfterGC = func() {
 		if config := target.Load(); config != nil && config.AfterGC != nil {
 			config.AfterGC()

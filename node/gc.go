@@ -29,7 +29,7 @@ func (n *Node) collect(ctx context.Context, report func(api.RepoGCKey), onStale 
 	if err := o.missingRoot.await(ctx); err != nil {
 		return fmt.Errorf("collect garbage: %w", err)
 	}
-	if err := n.recovery.ReleaseGC(n.now(), func(before time.Time) error { return n.checkRestored(ctx, o, before) }); err != nil {
+	if err := o.store.Disks().CheckFiles(ctx); err != nil { // it indexes unknown packs
 		return fmt.Errorf("collect garbage: %w", err)
 	}
 	if report == nil {
@@ -40,6 +40,9 @@ func (n *Node) collect(ctx context.Context, report func(api.RepoGCKey), onStale 
 		defer func() { <-n.gc.running }()
 	case <-ctx.Done():
 		return fmt.Errorf("collect garbage: %w", withCause(ctx, ctx.Err()))
+	}
+	if err := n.releaseGC(ctx, o); err != nil {
+		return fmt.Errorf("collect garbage: %w", err)
 	}
 	defer n.config.AfterGC()
 	begun := time.Now()

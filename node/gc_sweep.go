@@ -169,6 +169,9 @@ func (g *gcRun) removeSome(ctx context.Context, batch []unmarkedBlock) (rest []u
 		return nil, false, err
 	}
 	defer unlock()
+	if g.open.store.Disks().Unreported() {
+		return nil, false, errOlderDatabase
+	}
 	locked := time.Now()
 	// Check the leases before listing the pins: a lease expires only after its pin has arrived.
 	rest = slices.DeleteFunc(batch, func(b unmarkedBlock) bool {

@@ -108,7 +108,8 @@ type openNode struct {
 	marker          cid.Cid // block that holds the repository ID (see openRepoID); may be undefined
 	dir             *repoDir
 	leaves          leafCache
-	needsCompaction atomic.Bool // the space of removed blocks may not have been reclaimed yet
+	needsCompaction atomic.Bool      // the space of removed blocks may not have been reclaimed yet
+	awaited         map[cid.Cid]bool // see checkRestored; guarded by gcScheduler.running
 	rpc             http.Handler
 	gateway         http.Handler
 	webui           http.Handler
@@ -227,6 +228,7 @@ func (n *Node) Run(ctx context.Context) error {
 	loops.Go(func() { n.peers.announceOverflow(closing, o) })
 	loops.Go(func() { n.announceEntities(closing, o) })
 	loops.Go(func() { n.runDisks(closing, o) })
+	loops.Go(func() { n.awaitRestored(closing, o) })
 	loops.Go(func() { n.runRelay(closing, o) })
 	loops.Go(func() {
 		if err := n.indexInner(closing, o); err != nil && closing.Err() == nil {

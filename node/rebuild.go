@@ -3,8 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
-	"time"
 
 	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
@@ -33,28 +31,6 @@ func (n *Node) recoverAndOpen(ctx, closing context.Context) (*openNode, error) {
 		return nil, errors.Join(err, failed, n.recovery.Refused())
 	}
 	return n.openCore(closing)
-}
-
-// checkRestored returns nil if the node has pinned every wanted pin that was made before the given time.
-func (n *Node) checkRestored(ctx context.Context, o *openNode, before time.Time) error {
-	if n.config.Wanted == nil {
-		return nil
-	}
-	var missing error
-	err := n.config.Wanted()(ctx, func(pin api.Pin) bool {
-		if pin.Timestamp.IsZero() || pin.Timestamp.After(before) { // without a time, it is an unpinned version
-			return true
-		}
-		var kept bool
-		if _, kept, missing = o.pinState(ctx, pin.Cid.Cid); missing == nil && !kept {
-			missing = fmt.Errorf("it waits until %s is pinned on this peer again, or unpinned", pin.Cid)
-		}
-		return missing == nil
-	})
-	if err != nil {
-		return fmt.Errorf("it must check the pins first: %w", err)
-	}
-	return missing
 }
 
 // salvagedRecords repairs the cluster's pin records in a rebuilt database.

@@ -182,6 +182,11 @@ func overlayRepo(ctx context.Context, r repo.Repo, c Config, recovery *blockrepo
 	}
 	store := blockrepo.NewStore(r.Datastore(), sp, corrupt, isSinglePebble(k.Datastore.Spec))
 	store.PackSmallBlocksIf(c.Cluster.PacksSmallBlocks)
+	if recovery != nil {
+		if err := recovery.ReportOlder(store.Disks()); err != nil {
+			return nil, nil, errors.Join(err, r.Close())
+		}
+	}
 	return &overlaidRepo{Repo: r, config: k, store: store, keys: syncedKeystore{r.Keystore(), r.Path()}}, sp, nil
 }
 

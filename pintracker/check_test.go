@@ -604,3 +604,36 @@ func TestUnusablePins(t *testing.T) {
 		}
 	})
 }
+
+// Only a pin that had failed before the repository changed is known not to have been in the old one.
+func TestNeverStored(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		absent, complete, unrecorded := nthCid(1), nthCid(2), nthCid(3)
+		available := map[api.Cid]bool{api.NewCid(complete): true}
+		r.node.fetch = func(_ context.Context, pin api.Pin, _ func(uint64, uint64)) error {
+			if available[pin.Cid] {
+				return nil
+			}
+			return api.Errorf(api.CodeUnavailable, "no provider")
+		}
+		r.source.pin(absent, api.ModeRecursive, "", self)
+		r.source.pin(complete, api.ModeRecursive, "", self)
+		r.start()
+		settle()
+		r.stop()
+		r.source.pin(unrecorded, api.ModeRecursive, "", self)
+		clear(available)
+		r.node.repoID = "second"
+		for range 2 {
+			r.start()
+			settle()
+			for i := 1; i <= 3; i++ {
+				r.want(nthCid(i), api.StatusPinError)
+				if never, err := r.tracker.reconciler.neverStored(nthCid(i)); err != nil || never != (nthCid(i) == absent) {
+					t.Errorf("pin %d was never stored: %t, %v", i, never, err)
+				}
+			}
+			r.stop()
+		}
+	})
+}

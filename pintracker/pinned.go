@@ -107,21 +107,19 @@ func (p pinnedRecords) markAllLost(ctx context.Context, why error) error {
 		return err
 	}
 	return p.updateAll(ctx, api.StatusPinError, func(rec record.Record, now int64) record.Record {
-		next := record.Due(rec, now)
+		next := record.Due(record.InOtherRepo(rec), now)
 		next.Attempts = 0
-		next.Claims.Lose(api.ModeDirect)
 		return next
 	})
 }
 
-// loseQueuedCopies marks the shallow copies of all queued pins as incomplete.
+// loseQueuedCopies applies record.InOtherRepo to all queued pins.
 func (p pinnedRecords) loseQueuedCopies(ctx context.Context) (err error) {
 	for after, left := "", true; left && err == nil && ctx.Err() == nil; {
 		err = p.update(func(b *store.Batch) error {
 			page, err := p.store.Page(api.StatusPinQueued, after, store.PageSize)
 			for _, e := range page {
-				next := e.Rec
-				next.Claims.Lose(api.ModeDirect)
+				next := record.InOtherRepo(e.Rec)
 				if after = e.Cid; next != e.Rec && err == nil {
 					err = b.Put(e.Cid, &e.Rec, &next)
 				}

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -111,6 +113,12 @@ func (r *repoCheck) requeueAll(ctx context.Context, was, is string) error {
 	r.logger.Warn("IPFS repository was rebuilt, replaced or emptied; checking all pins and fetching missing blocks",
 		"pins", r.pinned.store.Count(api.StatusPinned), "was", was, "is", is)
 	return r.pinned.markAllLost(ctx, errRepoChanged)
+}
+
+// neverStored implements trackerseam.Peer.NeverStored.
+func (r *reconciler) neverStored(c cid.Cid) (bool, error) {
+	rec, _, err := r.store.Get(c.KeyString())
+	return rec.NeverStored, err
 }
 
 // watch detects a repository that is replaced or emptied while the peer runs, which can happen with

@@ -101,7 +101,7 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPinAge, Rand: cfg.Rand, Self: cfg.Self, OneLane: records.OldLayout,
 			NamespaceLanes: deps.NamespaceLanes, ClaimsOn: deps.Peer.ClaimsOn},
 		ops: map[string]*op{}}
-	r.policy.Ahead = r.clock.ahead
+	r.policy.Ahead, deps.Peer.NeverStored = r.clock.ahead, r.neverStored
 	pinned := pinnedRecords{reconciler: r, logger: deps.Logger}
 	// A lost disk can affect millions of pins, so they are not logged one by one.
 	lossSearch := scrub.NewLossSearch(lossRecords{pinnedRecords{r, slog.New(slog.DiscardHandler)}}, deps.Node, deps.Logger)

@@ -109,6 +109,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 
 func (d *Daemon) nodeCluster() nodeseam.Cluster {
 	return nodeseam.Cluster{
+		Allocated:        d.gc.Allocated,
 		Announce:         d.opts.Config.ClusterAnnounce,
 		Health:           d.health.Peers,
 		Gateways:         sourceGatewaysOf(d.opts.Config),

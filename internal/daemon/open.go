@@ -449,13 +449,14 @@ func (d *Daemon) initGC() {
 			Now:        d.now,
 			Logger:     d.loggerFor("gc"),
 		},
-		Self:      d.ID(),
-		Progress:  d.tracker,
-		External:  d.opts.Config.IPFSNode != "",
-		MayDelete: d.checker.MayDelete,
-		OnKept:    d.noteGarbage,
-		Watch:     d.localNode.KeepOnArrival,
-		Wall:      d.seams.Wall,
+		Self:        d.ID(),
+		Progress:    d.tracker,
+		NeverStored: d.trackerSeam.NeverStored,
+		External:    d.opts.Config.IPFSNode != "",
+		MayDelete:   d.checker.MayDelete,
+		OnKept:      d.noteGarbage,
+		Watch:       d.localNode.KeepOnArrival,
+		Wall:        d.seams.Wall,
 	})
 	d.alertSources = append(d.alertSources, d.gc.Conditions)
 }

@@ -1,6 +1,9 @@
 package nodeseam
 
 import (
+	"context"
+
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 	"github.com/holdfast-ipfs/holdfast/internal/sickness"
@@ -8,6 +11,9 @@ import (
 
 // Cluster is what an embedded node shares with the rest of its peer. Every field is optional.
 type Cluster struct {
+	// Allocated calls visit, until it returns false, with each pin of the peer that GC waits for after the database
+	// has gone back. It fails unless a leader has confirmed the pinset. If it is nil, the roots of GC stand in.
+	Allocated func(ctx context.Context, visit func(api.Pin) bool) error
 	// Announce lists the peer's announced addresses in the cluster swarm. Without its own, the
 	// node also advertises its own ports at their hosts.
 	Announce mesh.Announced

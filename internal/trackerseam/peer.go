@@ -14,6 +14,9 @@ type Peer struct {
 	ClaimsOn func(cid.Cid) ([]api.Claim, error) // oldest first
 	// DefaultScrubRate means that the operator has set no rate limit. The default does not apply to a node with packs.
 	DefaultScrubRate bool
+	// NeverStored is set by the tracker. It reports whether a pin had failed, and had never been complete here,
+	// when the repository's ID last changed.
+	NeverStored func(cid.Cid) (bool, error)
 }
 
 // Store is the block store of the embedded node.

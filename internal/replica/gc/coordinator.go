@@ -36,13 +36,14 @@ type UnpinTracker interface {
 // CoordinatorDeps are the dependencies of a Coordinator.
 type CoordinatorDeps struct {
 	GuardDeps
-	Self      peer.ID
-	Progress  UnpinTracker
-	External  bool                        // the node's GC keeps only the node's own pins
-	MayDelete func(context.Context) error // fails if the pinset may have diverged
-	OnKept    func()                      // called when content is kept that can become garbage without a local unpin
-	Wall      func() time.Time
-	Watch     Watch // see Deps
+	Self        peer.ID
+	Progress    UnpinTracker
+	External    bool                        // the node's GC keeps only the node's own pins
+	MayDelete   func(context.Context) error // fails if the pinset may have diverged
+	OnKept      func()                      // called when content is kept that can become garbage without a local unpin
+	NeverStored func(cid.Cid) (bool, error) // see trackerseam.Peer
+	Wall        func() time.Time
+	Watch       Watch // see Deps
 }
 
 // Coordinator tells a peer's node, tracker and cluster API when GC may run and what it must keep.

@@ -11,7 +11,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 )
 
-// corruptTable flips a bit in the middle of a closed database's only table.
+// corruptTable flips a bit in the middle of a closed database's table of blocks. The pack index has a tiny one of its own.
 func corruptTable(t *testing.T, fs vfs.FS, dir string) {
 	t.Helper()
 	names, err := fs.List(dir)
@@ -19,7 +19,7 @@ func corruptTable(t *testing.T, fs vfs.FS, dir string) {
 		t.Fatal(err)
 	}
 	for _, name := range names {
-		if !strings.HasSuffix(name, ".sst") {
+		if info, err := fs.Stat(fs.PathJoin(dir, name)); err != nil || !strings.HasSuffix(name, ".sst") || info.Size() < 16<<10 {
 			continue
 		}
 		f, err := fs.OpenReadWrite(fs.PathJoin(dir, name), vfs.WriteCategoryUnspecified)

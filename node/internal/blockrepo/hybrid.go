@@ -330,6 +330,7 @@ func (s *hybridStore) Sync(ctx context.Context, key ds.Key) error {
 	}
 	if p := s.packs.Load(); p != nil {
 		p.SyncTimer.Reset()
+		return p.Stamped(func() error { return s.db.Sync(ctx, key) })
 	}
 	return s.db.Sync(ctx, key)
 }

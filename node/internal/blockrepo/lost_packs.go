@@ -3,10 +3,12 @@ package blockrepo
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
 
@@ -27,8 +29,13 @@ type loss struct {
 }
 
 // checkForeignPacks compares the files with the catalog before the store is used, if the database and the
-// pack directory are not known to belong together.
+// pack directory are not known to belong together. An older database loses its ID, so that all pins are checked.
 func (s *hybridStore) checkForeignPacks(ctx context.Context) error {
+	if s.packs.Load().Lag() != pack.Current {
+		if err := s.db.DB.Delete(packedIDKey.Bytes(), pebble.Sync); err != nil {
+			return fmt.Errorf("delete the ID of an older block database: %w", err)
+		}
+	}
 	if _, err := s.repoID(); !errors.Is(err, ds.ErrNotFound) {
 		return nil // the node reads the ID next, and reports an error
 	}
@@ -59,12 +66,12 @@ func (d *CorruptBlocks) anyFromMissingPack() bool {
 	return d.lost > others
 }
 
-// CheckFiles is pack.Store.CheckFiles.
+// CheckFiles is pack.Store.CheckFiles. d may be nil.
 func (d *Disks) CheckFiles(ctx context.Context) error {
-	if packs := d.store.packs.Load(); packs != nil {
-		return packs.CheckFiles(ctx)
+	if d == nil || d.store.packs.Load() == nil {
+		return nil
 	}
-	return nil
+	return d.store.packs.Load().CheckFiles(ctx)
 }
 
 // Loss implements packloss.Source. The state is open from the moment at which a disk is fenced. d may be nil.

@@ -43,6 +43,8 @@ type report struct {
 	Cause string    `json:"cause"`
 	// Agreed is Time on the cluster's clock, or a later start of the peer. Recovery.ReleaseGC sets it once.
 	Agreed time.Time `json:"agreed_time,omitzero"`
+	// Older means that the database was not rebuilt, but found to be older than the packs; see Recovery.ReportOlder.
+	Older bool `json:"older_than_packs,omitempty"`
 	// Incomplete names the files that could be read only in part.
 	Incomplete []string `json:"incomplete_files,omitempty"`
 	// DroppedPins are the pins made outside the cluster whose root block was lost.
@@ -98,7 +100,7 @@ func (d database) checkRebuildable(now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if earlier = slices.DeleteFunc(earlier, func(r report) bool { return walltime.Elapsed(r.Time, now, 24*time.Hour) }); len(earlier) >= maxDailyRebuilds {
+	if earlier = slices.DeleteFunc(earlier, func(r report) bool { return r.Older || walltime.Elapsed(r.Time, now, 24*time.Hour) }); len(earlier) >= maxDailyRebuilds {
 		return fmt.Errorf("it was rebuilt %d times within a day, so the disk or the memory is failing; "+
 			"replace it, move the directories %s* elsewhere and restart the peer", len(earlier), d.path(asidePrefix))
 	}

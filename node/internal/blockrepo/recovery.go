@@ -190,9 +190,15 @@ func (r *Recovery) update(changed report) error {
 // or a block that links to them was lost. GC therefore waits for gcGrace, and then until restored, which
 // checks the pins made before the given time, has returned nil once. now is the cluster's time, because this
 // machine's may have been wrong at the rebuild. Deleting the corrupt files ends the wait.
+// After ReportOlder it waits only for restored, which then gets the zero time.
 func (r *Recovery) ReleaseGC(now time.Time, restored func(before time.Time) error) error {
 	for _, one := range r.current() {
-		if one.PinsRestored {
+		if one.Older {
+			if err := r.releaseOlder(one, restored); err != nil {
+				return err
+			}
+		}
+		if one.Older || one.PinsRestored {
 			continue
 		}
 		if one.Agreed.IsZero() {
@@ -226,8 +232,12 @@ func (r *Recovery) Conditions() (found []api.Condition) {
 		details, dirs = append(details, one.describe()), append(dirs, one.dir)
 	}
 	if len(dirs) > 0 {
+		remedy := "Check the disk. "
+		if r.AnyOlder() {
+			remedy = "If a later database exists, stop the peer and mount it or put it back. "
+		}
 		found = alerts.Raise(api.Condition{Name: api.AlertDamage, Subject: alertSubject, Count: uint64(len(dirs)), Detail: strings.Join(details, "; "),
-			Remedy: "Check the disk. When all pins are pinned and nothing is missing from 'cluster-ctl ipfs pins', MFS or IPNS, delete " +
+			Remedy: remedy + "When all pins are pinned and nothing is missing from 'cluster-ctl ipfs pins', MFS or IPNS, delete " +
 				english.WordSeries(dirs, "and") + ", which also lets GC run (see docs/operations/recovery.md)."})
 	}
 	r.mu.Lock()
@@ -241,6 +251,9 @@ func (r *Recovery) Conditions() (found []api.Condition) {
 }
 
 func (r report) describe() string {
+	if r.Older {
+		return r.describeOlder()
+	}
 	lost := "Everything in its remaining files was salvaged"
 	if len(r.Incomplete) > 0 {
 		lost = "Parts of " + strings.Join(r.Incomplete[:min(len(r.Incomplete), 5)], ", ") + " were unreadable"

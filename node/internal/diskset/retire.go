@@ -126,6 +126,7 @@ func (s *Set) Moved(v *Volume, failure error) error {
 func (s *Set) removeMarker(retired *Volume) {
 	v := s.newVolume(retired.Dir)
 	if v.ID = retired.ID; v.Verify() == nil {
+		_ = v.Do(func() error { return v.raw.Remove(v.raw.PathJoin(v.Dir, stampFile)) })
 		_ = v.FS.Remove(v.FS.PathJoin(v.Dir, MarkerFile))
 	}
 }

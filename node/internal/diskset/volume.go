@@ -52,6 +52,8 @@ type Volume struct {
 	stalledAt atomic.Pointer[time.Time] // when the disk first missed a deadline since it was in use; see InGrace
 	running   atomic.Int64              // calls that have not returned from the disk
 
+	stampSyncedAt atomic.Pointer[time.Time] // nil until SetStamp
+
 	attached   atomic.Bool           // the pack store may have its blocks
 	ready      atomic.Bool           // its packs are indexed
 	wanted     atomic.Bool           // it is meant to get new packs

@@ -102,6 +102,7 @@ type catalog struct {
 	byDisk   map[string][]listedFile // by the disk's ID
 	unplaced map[uint64]int64        // the lengths of the packs whose disk or size is unknown
 	stale    []uint64                // removed packs that still have a place
+	unbuilt  bool                    // the index is new, or must be rebuilt
 }
 
 // withPrefix returns the bounds of the keys that start with prefix and end with a pack's number.
@@ -133,7 +134,11 @@ func (s *Store) readCatalog() (*catalog, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &catalog{byDisk: map[string][]listedFile{}, unplaced: map[uint64]int64{}}
+	built, err := s.hasKey([]byte(IndexPrefix))
+	if err != nil {
+		return nil, err
+	}
+	c := &catalog{byDisk: map[string][]listedFile{}, unplaced: map[uint64]int64{}, unbuilt: !built}
 	err = s.eachFile(placePrefix, func(number uint64, place []byte) {
 		for ; len(files) > 0 && files[0].number < number; files = files[1:] {
 			c.unplaced[files[0].number] = files[0].size

@@ -39,6 +39,7 @@ type Store struct {
 	index     *pebble.DB
 	fileBytes int64 // size at which a pack is finished; see FileBytes
 	attached
+	stamps
 
 	appendMu  sync.Mutex // held while writing to an active file
 	appenders [maxAppenders]appender
@@ -313,6 +314,8 @@ var errClosed = errors.New("the pack store is closed")
 // Close syncs and closes the files, and closes the disks. It does not close the database.
 func (s *Store) Close() error {
 	err := s.sealAll(context.Background())
+	s.writeStamps(map[*diskset.Volume]uint64{}, 0)
+	defer s.endStamps()
 	s.disks.Close()
 	s.syncLock <- struct{}{}
 	defer func() { <-s.syncLock }()

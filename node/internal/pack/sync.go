@@ -144,6 +144,9 @@ func (s *Store) commitIndex(blocks map[ds.Key]location, ended map[*file]bool) er
 	var err error
 	for f, done := range ended {
 		f.indexed = true
+		if needed[f.number] > 0 {
+			s.noteIndexed(f.on)
+		}
 		if done {
 			err = errors.Join(err, f.close())
 		}

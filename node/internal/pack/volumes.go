@@ -32,6 +32,12 @@ type attached struct {
 func (s *Store) attachAll() error {
 	s.unchecked = map[string]*diskset.Volume{}
 	s.presumed, s.statFailed = map[*diskset.Volume]map[uint64]bool{}, map[diskFile]error{}
+	s.unstamped = map[*diskset.Volume]bool{}
+	lag, err := s.readCount(lagKey)
+	if err != nil {
+		return err
+	}
+	s.lag.Store(uint32(lag))
 	c, err := s.readCatalog()
 	if err != nil {
 		return err
@@ -78,6 +84,9 @@ func (s *Store) attachWith(v *diskset.Volume, indexed []byte, index func([]uint6
 		}
 	} else if len(c.unplaced) > 0 {
 		err = s.addUnplaced(ctx, v, c.unplaced)
+	}
+	if err == nil { // earlier releases wrote no stamps, but no pack precedes the index
+		err = s.compareStamp(v, !isIndexed && c.unbuilt && len(s.sealedOn(v)) > 0)
 	}
 	if err == nil && !isIndexed {
 		err = index(s.sealedOn(v))

@@ -40,6 +40,7 @@ const (
 	fieldLimit
 	fieldForm
 	fieldConverting
+	fieldNeverStored
 )
 
 // Encode appends the record to to as a protobuf message, omitting zero fields.
@@ -88,6 +89,7 @@ func (r *Record) Encode(to []byte) []byte {
 	number(fieldLimit, uint64(r.Limit))
 	text(fieldForm, r.Form)
 	number(fieldConverting, protowire.EncodeBool(r.Converting))
+	number(fieldNeverStored, protowire.EncodeBool(r.NeverStored))
 	return to
 }
 
@@ -206,6 +208,8 @@ func (r *Record) setNumber(field protowire.Number, v uint64) {
 		r.Limit = api.SizeLimit(v)
 	case fieldConverting:
 		r.Converting = v != 0
+	case fieldNeverStored:
+		r.NeverStored = v != 0
 	case fieldDistinct:
 		r.Distinct = v != 0
 	case fieldKeepsLane:

@@ -40,7 +40,7 @@ func Interrupted(rec Record, now int64) Record {
 // Pinned returns the record after the node has pinned the CID in the given mode.
 func Pinned(rec Record, mode api.PinMode, now int64) Record {
 	rec.Status, rec.Since, rec.Mode = api.StatusPinned, now, mode
-	rec.Class, rec.Due, rec.Converting = Idle, 0, false
+	rec.Class, rec.Due, rec.Converting, rec.NeverStored = Idle, 0, false, false
 	rec.Attempts++
 	rec.Claims.Complete(mode, rec.Blocks, rec.Bytes)
 	rec.Code, rec.ErrText, rec.Reason, rec.Loss = "", "", "", ""
@@ -55,6 +55,14 @@ func Lost(rec Record, why error, now int64) Record {
 	rec.rank = rec.rank.aged()
 	rec.Status, rec.Since, rec.Class, rec.Due = api.StatusPinQueued, now, classOfRank[rec.rank], now
 	rec.Attempts, rec.Code, rec.ErrText, rec.Reason, rec.Loss = 0, "", "", api.ReasonOf(why), why.Error()
+	return rec
+}
+
+// InOtherRepo returns the record of an unfinished pin after the repository has changed. Only a failure shows that
+// the old one lacked the pin: a record that is merely queued may have been pinned just before a crash.
+func InOtherRepo(rec Record) Record {
+	rec.NeverStored = rec.Code != "" && rec.Loss == "" && !rec.Converting && rec.Claims.Deepest() == ""
+	rec.Claims.Lose(api.ModeDirect)
 	return rec
 }
 

@@ -40,6 +40,7 @@ type Record struct {
 	Claims      Claims
 	Form        string // the pin's Form; unless it is empty, Blocks and Bytes describe content that is in shards
 	Converting  bool   // the pin was complete here in another form, and is not yet in this one
+	NeverStored bool   // when the repository last changed, the pin had failed and had never been complete here
 
 	rank rank // selects Class until the first attempt
 }

@@ -1,0 +1,153 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// allocatedPins is a pinset for nodeseam.Cluster.Allocated.
+type allocatedPins struct {
+	pins []api.Pin
+	err  error
+}
+
+func (a *allocatedPins) add(c cid.Cid) api.Pin {
+	pin := dataPin(c)
+	pin.Timestamp = time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC) // the peer's clock is behind
+	a.pins = append(a.pins, pin)
+	return pin
+}
+
+func (a *allocatedPins) list(_ context.Context, visit func(api.Pin) bool) error {
+	for _, pin := range a.pins {
+		if a.err != nil || !visit(pin) {
+			break
+		}
+	}
+	return a.err
+}
+
+// pinFile adds and pins a file whose root is in the database, and whose leaves are in a pack.
+func (a *allocatedPins) pinFile(t *testing.T, n *Node) (root blocks.Block) {
+	t.Helper()
+	pin := a.add(add(t, n, random(t, 4<<16), "pin=false&raw-leaves=true&chunker=size-65536"))
+	root, err := n.ops.open.read(t.Context(), pin.Cid.Cid)
+	if err = errors.Join(err, n.Pin(t.Context(), []api.Pin{pin})); err != nil {
+		t.Fatal(err)
+	}
+	return root
+}
+
+func (a *allocatedPins) expectComplete(t *testing.T, n *Node) {
+	t.Helper()
+	for _, pin := range a.pins {
+		if complete, missing, err := n.Complete(t.Context(), pin); !complete {
+			t.Errorf("%s lacks %s, %v", pin.Cid, missing, err)
+		}
+	}
+}
+
+func expectGCWaits(t *testing.T, n *Node, why string) {
+	t.Helper()
+	if err := n.GC(t.Context(), nil); err == nil || !strings.Contains(err.Error(), why) {
+		t.Errorf("GC ends with %v, want it to wait for %s", err, why)
+	}
+	if found := n.Conditions(); len(found) != 1 || found[0].Name != api.AlertDamage || !strings.Contains(found[0].Remedy, "damaged-") {
+		t.Errorf("the conditions are %+v", found)
+	}
+}
+
+func expectGCRuns(t *testing.T, n *Node) {
+	t.Helper()
+	if err := n.GC(t.Context(), nil); err != nil || len(n.Conditions()) > 0 {
+		t.Errorf("GC ends with %v, and the conditions are %+v", err, n.Conditions())
+	}
+}
+
+// GC removes nothing while the database is not mounted, so the pins are complete once it is back. (INV-KEPT)
+func TestGCWithUnmountedDatabase(t *testing.T) {
+	c, pinset := testConfig(t), new(allocatedPins)
+	c.Cluster.Allocated = pinset.list
+	n, stop := startStoppable(t, c)
+	for range 5 {
+		pinset.pinFile(t, n)
+	}
+	stop()
+	database := filepath.Join(c.Dir, "pebbleds")
+	bringBack := takeAway(t, database)
+	if err := os.Mkdir(database, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		n, stop = startStoppable(t, c)
+		expectGCWaits(t, n, pinset.pins[0].Cid.String())
+		stop()
+	}
+	if err := os.RemoveAll(database); err != nil {
+		t.Fatal(err)
+	}
+	bringBack()
+	n = start(t, c)
+	expectGCRuns(t, n)
+	pinset.expectComplete(t, n)
+}
+
+// After the database has gone back, GC waits for a confirmed pinset and the missing pins, or for the operator.
+func TestGCWithOlderDatabase(t *testing.T) {
+	for _, end := range []string{"pinned", "unpinned", "operator"} {
+		t.Run(end, func(t *testing.T) {
+			ctx, c, pinset := testContext(t), testConfig(t), new(allocatedPins)
+			if c.Cluster.Allocated = pinset.list; end == "pinned" {
+				c.Disks = []string{t.TempDir()}
+			}
+			n, stop := startStoppable(t, c)
+			pinset.pinFile(t, n)
+			id := n.ops.open.repoID
+			stop()
+			database, older := filepath.Join(c.Dir, "pebbleds"), t.TempDir()
+			if err := os.CopyFS(older, os.DirFS(database)); err != nil {
+				t.Fatal(err)
+			}
+			n, stop = startStoppable(t, c)
+			root := pinset.pinFile(t, n)
+			stop()
+			if err := errors.Join(os.RemoveAll(database), os.CopyFS(database, os.DirFS(older))); err != nil {
+				t.Fatal(err)
+			}
+			if n = start(t, c); n.ops.open.repoID == id {
+				t.Error("the repository has the same ID")
+			}
+			pinset.err = errors.New("no leader")
+			expectGCWaits(t, n, "no leader")
+			pinset.err = nil
+			expectGCWaits(t, n, root.Cid().String())
+			var err error
+			switch end {
+			case "pinned":
+				err = errors.Join(n.PutBlocks(ctx, []blocks.Block{root}), n.Pin(ctx, pinset.pins[1:]))
+			case "operator":
+				err = os.RemoveAll(asideDir(t, c.Dir))
+				fallthrough
+			default:
+				pinset.pins = pinset.pins[:1]
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			pinset.add(rawBlock(t, []byte("a later pin of absent content")).Cid())
+			expectGCRuns(t, n)
+			pinset.pins = pinset.pins[:len(pinset.pins)-1]
+			pinset.expectComplete(t, n)
+		})
+	}
+}
