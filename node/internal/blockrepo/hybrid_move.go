@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	ds "github.com/ipfs/go-datastore"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
@@ -20,20 +21,19 @@ const (
 	// Queued blocks are moved once they fill 1/moveShare of a pack. Most are then still in the memtable, and
 	// so never reach a table.
 	moveShare = 32
-	// A migration compacts the database whenever it has moved 1/reclaimShare of it, and at least a pack.
-	reclaimShare = 10
-	// At the end of a scrub a smaller share is enough. The few new blocks that any scrub moves are not.
-	finalReclaimShare = 100
+	// A migration reclaims the database's space after each step: 1/stepShare of the repository, or a pack if that is more.
+	// It leaves as much again as garbage.
+	stepShare = 32
 )
 
 // moveQueue lists blocks that are in the database and belong in a pack, in the order for that pack. It is
 // not stored, because the database is a valid place for any block; Migrate finds those that remain.
 type moveQueue struct {
 	// lock is held during a move and during a deletion, so that a move cannot restore a deleted block.
-	lock      chan struct{}
-	moves     atomic.Uint64 // grows before blocks leave the database; see readMovable
-	migrated  atomic.Int64  // bytes since the database was last compacted for that reason
-	migrating atomic.Bool   // Migrate has queued a block since the last scrub ended
+	lock     chan struct{}
+	moves    atomic.Uint64 // grows before blocks leave the database; see readMovable
+	step     atomic.Int64  // bytes that Migrate may still move in its current step
+	migrated atomic.Uint64 // bytes that Migrate has queued since the database's space was last reclaimed
 
 	mu    sync.Mutex
 	keys  []ds.Key
@@ -159,7 +159,7 @@ func (s *hybridStore) mayPackSmall() bool {
 }
 
 // Migrate moves a block to a pack if it is in the database and belongs in one, as the small blocks of earlier
-// releases do. Blocks are packed in the order of the calls. Without free space it fails and changes nothing.
+// releases do. Blocks are packed in the order of the calls. It fails and changes nothing if adds need the space.
 func (s *Store) Migrate(ctx context.Context, key ds.Key) error {
 	if s.disks == nil {
 		return nil
@@ -173,28 +173,58 @@ func (s *Store) Migrate(ctx context.Context, key ds.Key) error {
 		h.migration.add(0, 1, cmp.Or(err, errVersionTooLow))
 		return err
 	}
-	elsewhere := s.disks.Listed() && s.disks.Available() > uint64(h.limits.PackBytes) // then it may free a full database disk
-	written, err := s.space.admit(ctx, writeSize{blocks: uint64(len(data)), disk: uint64(len(data))}, elsewhere)
-	if err != nil {
+	if err := s.admitMigration(ctx, int64(len(data))); err != nil {
 		h.migration.add(0, 1, err)
-		return errors.Join(err, h.reclaimMigrated(ctx, h.limits.PackBytes))
-	}
-	h.toMove.add(key, len(data))
-	h.toMove.migrating.Store(true)
-	err = h.moveIfDue(ctx)
-	written()
-	// Ask for the database's size only once per pack.
-	if total := h.toMove.migrated.Add(int64(len(data))); err != nil || total%h.limits.PackBytes >= int64(len(data)) {
 		return err
 	}
-	return h.reclaimMigrated(ctx, int64(pebbledb.Bytes(h.db.DB)/reclaimShare))
+	h.toMove.add(key, len(data))
+	h.toMove.migrated.Add(uint64(len(data)))
+	return h.moveIfDue(ctx)
 }
 
-// reclaimMigrated compacts the database if at least minBytes were migrated since it last did.
-func (s *hybridStore) reclaimMigrated(ctx context.Context, minBytes int64) error {
-	if s.toMove.migrated.Load() < minBytes {
-		return nil
+var errMigrationPaused = api.Errorf(api.CodeNoSpace, "the remaining space is kept for new content; free some space, raise ipfs.storage_max or add a disk")
+
+// admitMigration counts bytes against the current step, or else reclaims the space of that step and starts the next.
+func (s *Store) admitMigration(ctx context.Context, bytes int64) error {
+	h := s.disks.store
+	if spare, err := s.spare(ctx); err != nil || spare > 0 && h.toMove.step.Add(-bytes) >= 0 {
+		return err
 	}
-	s.toMove.migrated.Store(0)
-	return s.db.compactPrefix(ctx, "/blocks")
+	h.toMove.step.Store(0)
+	step, err := s.stepSize(ctx)
+	if err == nil && h.toMove.migrated.Load() > min(step/2, pebbledb.Bytes(h.db.DB)/leftoverShare) {
+		if err = s.reclaimMigrated(ctx, step); err == nil {
+			step, err = s.stepSize(ctx)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	// Each step compacts the tables, so tiny ones would cost too much.
+	if step < max(uint64(h.limits.PackBytes)/8, pebbledb.Bytes(h.db.DB)/(8*stepShare)) {
+		return errMigrationPaused
+	}
+	h.toMove.step.Store(int64(step) - bytes)
+	return nil
+}
+
+// spare returns the bytes that a migration may use. It leaves a pack to adds.
+func (s *Store) spare(ctx context.Context) (uint64, error) {
+	free, err := s.space.forMigration(ctx)
+	return free - min(free, uint64(s.disks.store.limits.PackBytes)), err
+}
+
+func (s *Store) stepSize(ctx context.Context) (uint64, error) {
+	spare, err := s.spare(ctx)
+	used, usageErr := s.DiskUsage(ctx)
+	return min(max(used/stepShare, uint64(s.disks.store.limits.PackBytes)), spare/2), errors.Join(err, usageErr)
+}
+
+// reclaimMigrated moves the queued blocks, and frees the space of all moved ones except for up to leave bytes.
+func (s *Store) reclaimMigrated(ctx context.Context, leave uint64) error {
+	h := s.disks.store
+	defer s.space.Invalidate()
+	h.toMove.migrated.Store(0)
+	_ = h.moveKeys(ctx, h.toMove.take(0)) // the tally has the error
+	return h.db.reclaimBlocks(ctx, leave)
 }

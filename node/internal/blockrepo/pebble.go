@@ -80,11 +80,25 @@ func pebbleOptions(blobMissing *atomic.Bool) *pebble.Options {
 			MinimumSize: minBlobValueSize,
 			// Keys are hashes and are not read in order, so it does not matter how many blob files a table refers to.
 			MaxBlobReferenceDepth: 100_000,
-			RewriteMinimumAge:     time.Minute,
-			TargetGarbageRatio:    garbage,
+			// Pebble does not return to a file that was too new until its next flush, which an idle peer never makes.
+			RewriteMinimumAge:  0,
+			TargetGarbageRatio: garbage,
 		}
 	}
 	return o
+}
+
+// lowerBlobGarbage returns a setting that, unless it is nil, lowers the share of garbage at which blob files are rewritten.
+func lowerBlobGarbage(o *pebble.Options) *atomic.Pointer[float64] {
+	target, usual := new(atomic.Pointer[float64]), o.Experimental.ValueSeparationPolicy
+	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
+		policy := usual()
+		if share := target.Load(); share != nil && policy.TargetGarbageRatio < 1 {
+			policy.TargetGarbageRatio = min(policy.TargetGarbageRatio, *share)
+		}
+		return policy
+	}
+	return target
 }
 
 // pebbleConfig is a "pebbleds" entry of Kubo's datastore spec. It uses the same files as Kubo's
@@ -137,6 +151,7 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	}
 	blobMissing := new(atomic.Bool)
 	options := pebbleOptions(blobMissing)
+	blobTarget := lowerBlobGarbage(options)
 	fullFS := newDiskFullFS(blobFS{fs})
 	options.FS = zerofill.PebbleLogs(fullFS)
 	suspects := &suspects{database: database{fs, path}}
@@ -156,7 +171,7 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 		blobMissing.Store(store.DB.Metrics().BlobFiles.LiveCount > uint64(len(blobs)))
 	}
 	s := newPebbleStore(store, blobMissing)
-	s.fs, s.suspects, s.cache, s.cacheSize = fullFS, suspects, cache, cacheSize
+	s.fs, s.suspects, s.cache, s.cacheSize, s.blobTarget = fullFS, suspects, cache, cacheSize, blobTarget
 	return s, nil
 }
 

@@ -25,7 +25,9 @@ import (
 // only on Close), and ends a failing query as if it were complete.
 type pebbleStore struct {
 	*pebbleds.Datastore
-	blobMissing *atomic.Bool // a blob file is missing, so none may be rewritten
+	blobMissing *atomic.Bool             // a blob file is missing, so none may be rewritten
+	blobTarget  *atomic.Pointer[float64] // see lowerBlobGarbage
+	reclaiming  chan struct{}            // held by reclaimBlocks, which sets blobTarget
 	fs          diskFullFS
 	suspects    *suspects
 
@@ -42,7 +44,8 @@ type pebbleStore struct {
 }
 
 func newPebbleStore(store *pebbleds.Datastore, blobMissing *atomic.Bool) *pebbleStore {
-	return &pebbleStore{Datastore: store, blobMissing: blobMissing, done: make(chan struct{}), open: map[*pebbleQuery]struct{}{}}
+	return &pebbleStore{Datastore: store, blobMissing: blobMissing, reclaiming: make(chan struct{}, 1),
+		done: make(chan struct{}), open: map[*pebbleQuery]struct{}{}}
 }
 
 // DiskUsage returns the size of the database in bytes.
@@ -396,8 +399,12 @@ func (s *pebbleStore) CollectGarbage(ctx context.Context) error {
 }
 
 func (s *pebbleStore) compactPrefix(ctx context.Context, prefix string) error {
+	return s.compactRange(ctx, prefix+"/", prefix+"0")
+}
+
+func (s *pebbleStore) compactRange(ctx context.Context, from, to string) error {
 	err := s.fs.cancelIfFull(ctx, func(ctx context.Context) error {
-		return s.DB.Compact(ctx, []byte(prefix+"/"), []byte(prefix+"0"), false)
+		return s.DB.Compact(ctx, []byte(from), []byte(to), false)
 	})
 	if err != nil {
 		return fmt.Errorf("compact the database: %w", asTableError(err))

@@ -18,7 +18,9 @@ import (
 // VerifyPacks implements packscrub.Packs.Verify.
 func (s *Store) VerifyPacks(ctx context.Context, pass packscrub.Pass) error {
 	if s.disks != nil {
-		s.disks.store.migration.begin(pass.Round)
+		if s.disks.store.migration.begin(pass.Round) {
+			s.tidyDatabase(ctx) // an interrupted migration may hold the space that this round needs
+		}
 		s.disks.store.mayPackSmall() // so that the round migrates after a crash too
 	}
 	packs := s.packs()
@@ -43,12 +45,15 @@ type migrationTally struct {
 	reason      error // the latest for which blocks were left
 }
 
-func (t *migrationTally) begin(round packscrub.Round) {
+// begin reports whether the round is new.
+func (t *migrationTally) begin(round packscrub.Round) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.round != round {
-		t.round, t.moved, t.left, t.reason = round, 0, 0, nil
+	if t.round == round {
+		return false
 	}
+	t.round, t.moved, t.left, t.reason = round, 0, 0, nil
+	return true
 }
 
 func (t *migrationTally) add(moved, left int, reason error) {
@@ -57,18 +62,30 @@ func (t *migrationTally) add(moved, left int, reason error) {
 	t.moved, t.left, t.reason = t.moved+moved, t.left+left, cmp.Or(reason, t.reason)
 }
 
+// tidyDatabase frees the space of migrated blocks, also of those that an earlier run or release moved.
+// The few recent blocks that any scrub moves are not worth that.
+func (s *Store) tidyDatabase(ctx context.Context) {
+	h := s.disks.store
+	h.toMove.step.Store(0)
+	leave := pebbledb.Bytes(h.db.DB) / leftoverShare
+	if migrated := h.toMove.migrated.Load(); migrated <= leave && !h.db.needsCompaction() && h.db.reclaimState().garbage <= 2*leave {
+		if migrated > 0 {
+			_ = h.moveKeys(ctx, h.toMove.take(0)) // the tally has the error
+		}
+		return
+	}
+	if err := s.reclaimMigrated(ctx, leave); err != nil && ctx.Err() == nil {
+		s.corrupt.logger.Warn("cannot free the space of migrated blocks in the database; a later GC does", "error", err)
+	}
+}
+
 // EndRound implements packscrub.Packs.EndRound.
 func (s *Store) EndRound(ctx context.Context) {
 	if s.disks == nil {
 		return
 	}
 	h := s.disks.store
-	if h.toMove.migrating.Swap(false) {
-		_ = h.moveKeys(ctx, h.toMove.take(0)) // the tally has the error
-		if err := h.reclaimMigrated(ctx, int64(pebbledb.Bytes(h.db.DB)/finalReclaimShare)); err != nil && ctx.Err() == nil {
-			s.corrupt.logger.Warn("cannot free the space of migrated blocks in the database; a later GC does", "error", err)
-		}
-	}
+	s.tidyDatabase(ctx)
 	t, allowed := &h.migration, h.mayPackSmall()
 	t.mu.Lock()
 	defer t.mu.Unlock()

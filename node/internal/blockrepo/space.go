@@ -46,6 +46,9 @@ func (d *writeSize) add(size int) {
 // so repair must work on a full disk.
 const repairShare = 4
 
+// A migration leaves 1/addShare of the disks of ipfs.disks to new content.
+const addShare = 4
+
 // maxCleanupWrite is the largest write that AllowCleanup admits. It covers a directory block, which
 // is sharded above 256 KiB.
 const maxCleanupWrite = 1 << 20
@@ -62,15 +65,16 @@ type Space struct {
 	outOfInodes func(dir string) bool
 	packDisks   func() (_ []diskset.Space, retiring uint64) // nil unless new packs go to other disks than layout.Blocks
 
-	mu         sync.Mutex
-	enforced   bool // false while the node opens, when Kubo writes a few blocks
-	measuredAt time.Time
-	free       uint64
-	limit      string // text for no_space errors: which limit determines free, and how to fix it
-	repairFree uint64 // bytes available to repairs
-	writing    uint64 // bytes admitted but possibly not on disk yet
-	cleanups   int    // active AllowCleanup calls
-	floor      uint64 // bytes of the disk that not even repairs may use
+	mu          sync.Mutex
+	enforced    bool // false while the node opens, when Kubo writes a few blocks
+	measuredAt  time.Time
+	free        uint64
+	limit       string // text for no_space errors: which limit determines free, and how to fix it
+	repairFree  uint64 // bytes available to repairs
+	migrateFree uint64 // bytes available to a migration
+	writing     uint64 // bytes admitted but possibly not on disk yet
+	cleanups    int    // active AllowCleanup calls
+	floor       uint64 // bytes of the disk that not even repairs may use
 }
 
 // NewSpace returns the Space of the repository in dir, whose size usage reports. max limits that
@@ -101,6 +105,7 @@ func (s *Space) measure(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	migrate := blocks.available - min(blocks.available, blocks.forAdds) // a migration relieves the database's disk
 	// The database is small, so its disk matters only when it is full.
 	if database.available == 0 && blocks.available > 0 {
 		blocks = database
@@ -111,11 +116,12 @@ func (s *Space) measure(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("read repository size: %w", err)
 		}
-		if under := s.max - min(s.max, used); under < left {
+		under := s.max - min(s.max, used)
+		if migrate = min(migrate, under); under < left {
 			left, limit = under, "of the "+humanize.IBytes(s.max)+" that the repository may use; unpin something, or raise ipfs.storage_max"
 		}
 	}
-	s.measuredAt = time.Now()
+	s.measuredAt, s.migrateFree = time.Now(), migrate-min(migrate, s.writing)
 	s.free, s.limit, s.repairFree, s.floor = left-min(left, s.writing), limit, free-min(free, kept+s.writing), kept
 	return nil
 }
@@ -125,6 +131,7 @@ type diskSpace struct {
 	free      uint64 // free on the disk
 	available uint64 // available to new blocks
 	floor     uint64 // unavailable even to repairs
+	forAdds   uint64 // of available, unavailable to a migration
 	limit     string // text for no_space errors: which limit determines available, and how to fix it
 }
 
@@ -138,6 +145,9 @@ func (s *Space) measureBlocks() (sum diskSpace, _ error) {
 	for _, disk := range disks {
 		keepFree := s.keepFree(disk.Total)
 		sum.free += disk.Free
+		if !disk.Repository { // the space that a migration frees is on another disk
+			sum.forAdds += (disk.Total - min(disk.Total, keepFree)) / addShare
+		}
 		sum.floor += min(disk.Free, keepFree-keepFree/repairShare)
 		if disk.Repository && s.aside != nil {
 			keepFree += s.aside(s.layout.Database)
@@ -176,6 +186,14 @@ func (s *Space) Free(ctx context.Context) (uint64, error) {
 	defer s.mu.Unlock()
 	err := s.refresh(ctx)
 	return s.free, err
+}
+
+// forMigration is Free for blocks that move from the database to packs.
+func (s *Space) forMigration(ctx context.Context) (uint64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err := s.refresh(ctx)
+	return s.migrateFree, err
 }
 
 func (s *Space) refresh(ctx context.Context) error {
