@@ -79,5 +79,8 @@ func (o *openNode) compact(ctx context.Context, many bool) error {
 	if many {
 		ctx = blockrepo.WithFullCompaction(ctx)
 	}
-	return o.corrupt.RecordUnreadable(ctx, c.CollectGarbage(ctx))
+	if o.store.Short(ctx) {
+		return o.corrupt.RecordUnreadable(ctx, o.store.FreeSpace(ctx))
+	}
+	return o.corrupt.RecordNewUnreadable(ctx, c.CollectGarbage(ctx))
 }

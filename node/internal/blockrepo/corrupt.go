@@ -266,6 +266,22 @@ func (d *CorruptBlocks) RecordUnreadable(ctx context.Context, err error) error {
 	return err
 }
 
+// RecordNewUnreadable is RecordUnreadable for the joined errors of a compaction. It omits those of blocks that are
+// recorded already: they have an alert, and their packs wait for a repair or a shortage of space.
+func (d *CorruptBlocks) RecordNewUnreadable(ctx context.Context, err error) error {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok && errors.As(err, new(*pack.UnreadableError)) {
+		var left []error
+		for _, one := range joined.Unwrap() {
+			left = append(left, d.RecordNewUnreadable(ctx, one))
+		}
+		return errors.Join(left...)
+	}
+	if unreadable, ok := errors.AsType[*pack.UnreadableError](err); ok && d.Check(unreadable.Block) != nil {
+		return nil
+	}
+	return d.RecordUnreadable(ctx, err)
+}
+
 // RecordMissing records that a block needed by a pin is absent. A new record is withdrawn if the
 // block has arrived meanwhile or the disk cannot be queried. An existing record of a lost block is
 // removed only if the block is certainly present, and that of a corrupt block is left alone.

@@ -366,10 +366,12 @@ func WithFullCompaction(ctx context.Context) context.Context {
 
 // CollectGarbage reclaims the space of deleted blocks. It always compacts the packs, and the
 // database if ctx comes from WithFullCompaction or Pebble reports much garbage.
-func (s *hybridStore) CollectGarbage(ctx context.Context) error {
+func (s *hybridStore) CollectGarbage(ctx context.Context) error { return s.collect(ctx, nil) }
+
+func (s *hybridStore) collect(ctx context.Context, short *pack.Shortage) error {
 	var err error
 	if p := s.packs.Load(); p != nil {
-		err = p.CollectGarbage(ctx)
+		err = p.Compact(ctx, short)
 	}
 	if s.legacy != nil {
 		err = errors.Join(err, s.legacy.CollectGarbage(ctx))

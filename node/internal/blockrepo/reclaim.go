@@ -2,14 +2,19 @@ package blockrepo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
 const (
+	// Space is short if less than 1/shortShare of the capacity is free, but at least a pack and at most maxShort bytes.
+	shortShare, maxShort = 10, 16 << 30
 	// A thorough reclamation leaves at most 1/leftoverShare of the database as garbage.
 	leftoverShare = 100
 	// Tables of more than slicedTableBytes are compacted in parts, because a compaction keeps its input until it ends.
@@ -19,6 +24,32 @@ const (
 	// maxReclaimStall ends the wait for a Pebble that is busy but frees nothing, as under steady adds.
 	maxReclaimStall = 30 * time.Second
 )
+
+// Short reports whether the store has packs and so little free space that FreeSpace is worth its cost.
+func (s *Store) Short(ctx context.Context) bool { return s.disks != nil && s.isShort(ctx, 1) }
+
+func (s *Store) isShort(ctx context.Context, times uint64) bool {
+	s.space.Invalidate()
+	free, err := s.space.Free(ctx)
+	used, usageErr := s.DiskUsage(ctx)
+	return err == nil && usageErr == nil && free < times*min(max((used+free)/shortShare, uint64(s.disks.store.limits.PackBytes)), maxShort)
+}
+
+// isFull reports whether at most a pack is free.
+func (s *Store) isFull(ctx context.Context) bool {
+	s.space.Invalidate()
+	free, err := s.space.Free(ctx)
+	return err == nil && free <= uint64(s.disks.store.limits.PackBytes)
+}
+
+// FreeSpace is CollectGarbage for a store that is Short. It also compacts packs with little garbage, until twice as much
+// is free as counts as short, and leaves almost no garbage in the database.
+func (s *Store) FreeSpace(ctx context.Context) error {
+	h := s.disks.store
+	err := h.collect(ctx, &pack.Shortage{Ended: func() bool { return !s.isShort(ctx, 2) }, Full: func() bool { return s.isFull(ctx) },
+		Room: s.space.onDisks, Corrupt: s.corrupt})
+	return errors.Join(err, h.db.reclaimBlocks(ctx, pebbledb.Bytes(h.db.DB)/leftoverShare))
+}
 
 // reclaimBlocks returns the space of deleted blocks to the disk, except for up to leave bytes. Compacting the tables
 // only tells Pebble which values are unused. It then rewrites their blob files in the background, one at a time.

@@ -188,6 +188,12 @@ func (s *Space) Free(ctx context.Context) (uint64, error) {
 	return s.free, err
 }
 
+// onDisks measures the free bytes of the packs' disks, whatever the limits. It returns 0 after an error.
+func (s *Space) onDisks() uint64 {
+	blocks, _ := s.measureBlocks()
+	return blocks.free
+}
+
 // forMigration is Free for blocks that move from the database to packs.
 func (s *Space) forMigration(ctx context.Context) (uint64, error) {
 	s.mu.Lock()

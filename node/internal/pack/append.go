@@ -32,8 +32,9 @@ type appender struct {
 // write is a block to append.
 type write struct {
 	Change
-	from location // unless zero, the write takes effect only if the block is still there
-	at   location // set by writeSections
+	from    location // unless zero, the write takes effect only if the block is still there
+	at      location // set by writeSections
+	corrupt bool     // it is the copy of a block that does not match its hash
 }
 
 // appenderFor returns the writer's own appender, or else the first that is not reserved, or else the last.
@@ -158,6 +159,9 @@ func (s *Store) addPending(f *file, blocks []write) error {
 		s.mu.Lock()
 		s.pending[b.Key] = b.at
 		s.mu.Unlock()
+		if b.corrupt {
+			f.corrupt = append(f.corrupt, write{Change: Change{Key: b.Key}, at: b.at})
+		}
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func (s *Store) Evacuate(ctx context.Context, v *diskset.Volume, corrupt Corrupt
 	var irregular []*usage
 	for _, t := range packs {
 		u := &usage{tally: t, lossState: seen, on: v}
-		if err := e.empty(ctx, u, s.copyLive); errors.Is(err, errIrregular) {
+		if err := e.empty(ctx, u, e.copyLive); errors.Is(err, errIrregular) {
 			irregular = append(irregular, u)
 		} else if err != nil {
 			return err
@@ -130,6 +130,10 @@ func (e *evacuation) empty(ctx context.Context, u *usage, copyBlocks func(contex
 	return err
 }
 
+func (e *evacuation) copyLive(ctx context.Context, u *usage) error {
+	return e.store.copyLive(ctx, u, nil)
+}
+
 // copyListed copies those of u.blocks that are still in the pack, and counts those that it cannot read.
 // release notices a block whose lookup fails here.
 func (e *evacuation) copyListed(ctx context.Context, u *usage) error {
@@ -141,7 +145,7 @@ func (e *evacuation) copyListed(ctx context.Context, u *usage) error {
 			e.unreadable++
 			continue
 		}
-		err := e.corrupt.RecordUnreadable(ctx, e.store.moveBlocks(ctx, u.file, []ds.Key{key}))
+		err := e.corrupt.RecordUnreadable(ctx, e.store.moveBlocks(ctx, u.file, []ds.Key{key}, nil))
 		if _, ok := errors.AsType[*UnreadableError](err); ok {
 			e.unreadable++
 		} else if err != nil {

@@ -50,6 +50,8 @@ type file struct {
 	syncFailed atomic.Bool
 	dirty      atomic.Bool // written since its last sync began
 	indexed    bool        // the index refers, or once referred, to it
+
+	corrupt []write // copies of corrupt blocks, without their data; guarded by Store.locationMu
 }
 
 func (f *file) close() error { return errors.Join(f.writer.Close(), f.syncer.Close()) }

@@ -173,6 +173,7 @@ func (s *Store) rewriteFailed(ctx context.Context) error {
 	s.mu.RUnlock()
 	for _, f := range lost {
 		s.finishFiles(func(active *file) bool { return active == f })
+		s.dropCorruptCopies(f)
 		s.mu.RLock()
 		var blocks []ds.Key
 		for key, at := range s.pending {
@@ -181,7 +182,7 @@ func (s *Store) rewriteFailed(ctx context.Context) error {
 			}
 		}
 		s.mu.RUnlock()
-		if err := s.moveBlocks(ctx, f.number, blocks); err != nil {
+		if err := s.moveBlocks(ctx, f.number, blocks, nil); err != nil {
 			return fmt.Errorf("blocks may have been lost in a failed sync; if this persists after the disk is fixed, restart the peer: %w", err)
 		}
 		if err := s.drop(f); err != nil {
@@ -189,6 +190,20 @@ func (s *Store) rewriteFailed(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// dropCorruptCopies gives up the pending copies of corrupt blocks in a file, which cannot be verified. The index still
+// has their old locations. Other blocks must not fall back like that: one may be the repair of the indexed copy.
+func (s *Store) dropCorruptCopies(f *file) {
+	s.locationMu.Lock()
+	defer s.locationMu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, b := range f.corrupt {
+		if s.pending[b.Key] == b.at {
+			delete(s.pending, b.Key)
+		}
+	}
 }
 
 // drop closes a file without pending blocks. It removes the file at once if it was never indexed,
