@@ -60,6 +60,29 @@ func (s *Store) appenderFor(writer *writescope.Scope) *appender {
 	return free
 }
 
+// appenderBeside returns an appender for blocks that move out of a pack, or nil, and that pack's disk, or nil if any
+// will do. Blocks stay on their disk while it has room, because another may be an old copy that is swapped back later.
+func (s *Store) appenderBeside(from location, writer *writescope.Scope) (unused *appender, on *diskset.Volume) {
+	if from == (location{}) || s.disks.Len() < 2 {
+		return nil, nil
+	}
+	if on = s.volumeOf(from.file); on == nil || !on.Accepts() || on.NearlyFull() {
+		return nil, nil
+	}
+	for i := range s.appenders {
+		switch a := &s.appenders[i]; {
+		case a.active != nil && a.active.on == on && a.owner == writer:
+			return a, on
+		case a.active == nil:
+			unused = a
+		}
+	}
+	if unused != nil {
+		unused.owner = writer
+	}
+	return unused, on
+}
+
 // append writes blocks in order and makes that their location. Both happen under appendMu, so compaction
 // cannot finish the file in between and find it unused. If a disk fails or is full, the rest go to another.
 func (s *Store) append(ctx context.Context, blocks []write) error {
@@ -72,11 +95,14 @@ func (s *Store) append(ctx context.Context, blocks []write) error {
 		return errClosed
 	}
 	writer := writescope.From(ctx)
-	a := s.appenderFor(writer)
+	a, preferred := s.appenderBeside(blocks[0].from, writer)
+	if a == nil {
+		a = s.appenderFor(writer)
+	}
 	defer func() { a.usedAt = time.Now() }()
 	for failures := 0; len(blocks) > 0; {
 		var done []write
-		v, err := s.ensureActive(a)
+		v, err := s.ensureActive(a, preferred)
 		if err == nil {
 			done, err = s.writeSections(a, blocks)
 		}
@@ -94,12 +120,18 @@ func (s *Store) append(ctx context.Context, blocks []write) error {
 }
 
 // ensureActive starts a file unless the active one can take a block. It returns that file's volume,
-// also with an error, or nil if no disk accepts packs. The caller holds appendMu.
-func (s *Store) ensureActive(a *appender) (*diskset.Volume, error) {
-	if f := a.active; f != nil && f.end < s.fileBytes && f.on.Accepts() {
+// also with an error, or nil if no disk accepts packs. preferred may be nil. The caller holds appendMu.
+func (s *Store) ensureActive(a *appender, preferred *diskset.Volume) (*diskset.Volume, error) {
+	if preferred != nil && !preferred.Accepts() {
+		preferred = nil
+	}
+	if f := a.active; f != nil && f.end < s.fileBytes && f.on.Accepts() && (preferred == nil || f.on == preferred) {
 		return f.on, nil
 	}
 	s.finishFile(a)
+	if preferred != nil {
+		return preferred, s.createFile(a, preferred)
+	}
 	v, err := s.disks.Pick()
 	if err != nil {
 		return nil, err
