@@ -12784,6 +12784,40 @@ components:
         - peer
         - until
       type: object
+    GCKept:
+      properties:
+        blocks:
+          minimum: 0
+          type: integer
+        bytes:
+          minimum: 0
+          type: integer
+        for:
+          description: what needs them, as text
+          type: string
+        reason:
+          description: '"upload" or "unfinished"'
+          type: string
+      required:
+        - reason
+        - for
+        - blocks
+        - bytes
+      type: object
+    GCOutcome:
+      properties:
+        freed:
+          description: bytes by which the repository shrank during the run
+          minimum: 0
+          type: integer
+        kept:
+          description: the largest first
+          items:
+            $ref: '#/components/schemas/GCKept'
+          type: array
+      required:
+        - freed
+      type: object
     GlobalPinInfo:
       properties:
         allocations:
@@ -14379,6 +14413,9 @@ components:
           items:
             $ref: '#/components/schemas/RepoGCKey'
           type: array
+        outcome:
+          $ref: '#/components/schemas/GCOutcome'
+          description: absent if the GC did not run, and for external nodes and earlier releases
         peer:
           type: string
         peername:
@@ -14416,6 +14453,9 @@ components:
           items:
             $ref: '#/components/schemas/RepoGCKey'
           type: array
+        outcome:
+          $ref: '#/components/schemas/GCOutcome'
+          description: in the peer's last step; see RepoGC
         peer:
           type: string
         peername:

@@ -23,6 +23,21 @@ type RepoGC struct {
 	PeerName string      `json:"peername"`
 	Keys     []RepoGCKey `json:"keys"`
 	Error    string      `json:"error,omitempty"`
+	Outcome  *GCOutcome  `json:"outcome,omitempty"` // absent if the GC did not run, and for external nodes and earlier releases
+}
+
+// GCOutcome is the effect of a GC run on one peer.
+type GCOutcome struct {
+	Freed uint64   `json:"freed"`          // bytes by which the repository shrank during the run
+	Kept  []GCKept `json:"kept,omitempty"` // the largest first
+}
+
+// GCKept counts the blocks that GC kept for one reason although no complete pin on the peer has them.
+type GCKept struct {
+	Reason string `json:"reason"` // "upload" or "unfinished"
+	For    string `json:"for"`    // what needs them, as text
+	Blocks uint64 `json:"blocks"`
+	Bytes  uint64 `json:"bytes"`
 }
 
 // GlobalRepoGC is the result of garbage collection on all peers, keyed by peer ID.
@@ -45,11 +60,12 @@ const (
 type RepoGCStep struct {
 	Peer     peer.ID     `json:"peer,omitempty"`
 	PeerName string      `json:"peername"`
-	State    GCState     `json:"state"`           // waiting, collecting, done or failed
-	Blocks   uint64      `json:"blocks"`          // blocks removed so far
-	Bytes    uint64      `json:"bytes"`           // bytes removed so far; 0 for peers running an older version
-	Keys     []RepoGCKey `json:"keys,omitempty"`  // blocks removed, or errors, since the previous step
-	Error    string      `json:"error,omitempty"` // why the peer failed
+	State    GCState     `json:"state"`             // waiting, collecting, done or failed
+	Blocks   uint64      `json:"blocks"`            // blocks removed so far
+	Bytes    uint64      `json:"bytes"`             // bytes removed so far; 0 for peers running an older version
+	Keys     []RepoGCKey `json:"keys,omitempty"`    // blocks removed, or errors, since the previous step
+	Error    string      `json:"error,omitempty"`   // why the peer failed
+	Outcome  *GCOutcome  `json:"outcome,omitempty"` // in the peer's last step; see RepoGC
 }
 
 // MaxGCKeys is the maximum number of removed blocks listed per peer.
@@ -98,7 +114,7 @@ func SumRepoGC(steps iter.Seq2[RepoGCStep, error]) (GlobalRepoGC, error) {
 		}
 		removed[id].Add(step.Keys...)
 		if step.State != GCWaiting {
-			sum.PeerMap[id] = RepoGC{Peer: step.Peer, PeerName: step.PeerName, Error: step.Error}
+			sum.PeerMap[id] = RepoGC{Peer: step.Peer, PeerName: step.PeerName, Error: step.Error, Outcome: step.Outcome}
 		}
 	}
 	for id, one := range sum.PeerMap {
@@ -113,7 +129,7 @@ func (g GlobalRepoGC) Steps() iter.Seq2[RepoGCStep, error] {
 	return func(yield func(RepoGCStep, error) bool) {
 		for _, id := range slices.Sorted(maps.Keys(g.PeerMap)) {
 			one := g.PeerMap[id]
-			step := RepoGCStep{Peer: one.Peer, PeerName: one.PeerName, State: GCDone, Keys: one.Keys, Error: one.Error}
+			step := RepoGCStep{Peer: one.Peer, PeerName: one.PeerName, State: GCDone, Keys: one.Keys, Error: one.Error, Outcome: one.Outcome}
 			for _, key := range one.Keys {
 				if key.Error == "" {
 					step.Blocks++

@@ -49,6 +49,7 @@ func (n *Node) collect(ctx context.Context, report func(api.RepoGCKey), onStale 
 	run := &gcRun{node: n, open: o, report: report, marks: newGCMarks(n, o, onStale), markTime: gcMarkTime}
 	n.gc.marks = run.marks
 	defer func() { n.gc.marks = nil }()
+	before, _ := ds.DiskUsage(ctx, o.store.Datastore) // without it, nothing counts as freed
 	err = run.sweep(ctx)
 	run.marks.close(err == nil)
 	if err == nil {
@@ -61,7 +62,11 @@ func (n *Node) collect(ctx context.Context, report func(api.RepoGCKey), onStale 
 	}
 	o.space.Invalidate()
 	n.counters.addGCRun(time.Since(begun), err)
-	n.gc.recordRun(err)
+	after, failed := ds.DiskUsage(ctx, o.store.Datastore)
+	if failed != nil {
+		after = before
+	}
+	n.gc.recordRun(api.GCOutcome{Freed: before - min(before, after), Kept: run.kept.list()}, err)
 	if err != nil {
 		return fmt.Errorf("collect garbage: %w", withCause(ctx, err))
 	}

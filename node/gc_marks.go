@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
@@ -148,21 +146,6 @@ func (m *gcMarks) markPartial(ctx context.Context, feeds []mark.Feed) (err error
 		m.unsure = errDiskLost
 	}
 	return err
-}
-
-// has reports whether a block is marked.
-func (m *gcMarks) has(c cid.Cid) (bool, error) {
-	if found, err := m.pinned.Has(c); found || err != nil {
-		return found, err
-	}
-	return m.hasLately(c)
-}
-
-// hasLately is has for a block that was unmarked after markAll. It rarely reads the disk.
-func (m *gcMarks) hasLately(c cid.Cid) (bool, error) {
-	added, err := m.added.Has(c)
-	partial, failed := m.partial.Has(c)
-	return added || partial, cmp.Or(err, failed)
 }
 
 // explain wraps an error of the mark phase. If a block is missing, it records the block for

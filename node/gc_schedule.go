@@ -39,6 +39,8 @@ type gcScheduler struct {
 	unpinned   atomic.Bool                       // there may be new garbage since the last run began
 
 	mu       sync.Mutex
+	runs     uint64
+	outcome  api.GCOutcome         // of the last run
 	lastErr  error                 // error of the last scheduled run
 	tableErr *blockrepo.TableError // unreadable Pebble table seen since the last successful run, or nil
 }
@@ -68,11 +70,18 @@ func (c *gcScheduler) conditions() []api.Condition {
 	return nil
 }
 
-// recordRun remembers an unreadable table found by any GC run, scheduled or manual. Success clears all
-// errors.
-func (c *gcScheduler) recordRun(err error) {
+func (c *gcScheduler) lastOutcome() (runs uint64, _ api.GCOutcome) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.runs, c.outcome
+}
+
+// recordRun remembers the outcome of any GC run, scheduled or manual, and an unreadable table that it has found.
+// Success clears all errors.
+func (c *gcScheduler) recordRun(outcome api.GCOutcome, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.runs, c.outcome = c.runs+1, outcome
 	if err == nil {
 		c.lastErr, c.tableErr = nil, nil
 	}

@@ -46,6 +46,7 @@ type gcRun struct {
 	open   *openNode
 	report func(api.RepoGCKey)
 	marks  *gcMarks
+	kept   keptBlocks
 
 	removed, total int           // blocks
 	markTime       time.Duration // gcMarkTime, or a multiple
@@ -91,10 +92,13 @@ func (g *gcRun) unmarked(ctx context.Context) iter.Seq2[unmarkedBlock, error] {
 	const between = 1024 // blocks between two looks at the clock
 	return func(yield func(unmarkedBlock, error) bool) {
 		offer := func(block unmarkedBlock) bool {
-			marked, err := g.marks.has(block.cid)
-			if err == nil && !marked && !block.lost {
+			if pinned, err := g.marks.pinned.Has(block.cid); pinned || err != nil {
+				return err == nil || yield(block, err)
+			}
+			if !block.lost {
 				block.size, _ = g.open.store.Datastore.GetSize(ctx, blockrepo.Key(block.cid)) // may fail for a corrupt block
 			}
+			marked, err := g.isMarkedLately(block)
 			return err == nil && marked || yield(block, err)
 		}
 		for c, err := range g.open.blocks(ctx) {
@@ -117,6 +121,22 @@ func (g *gcRun) unmarked(ctx context.Context) iter.Seq2[unmarkedBlock, error] {
 			}
 		}
 	}
+}
+
+// emptyDirectoryBytes is the size of the first MFS root, which every repository has.
+const emptyDirectoryBytes = 4
+
+// isMarkedLately reports whether a later pin or a DAG that may be incomplete has a block, and counts the latter as kept.
+// It rarely reads the disk.
+func (g *gcRun) isMarkedLately(b unmarkedBlock) (bool, error) {
+	if added, err := g.marks.added.Has(b.cid); added || err != nil {
+		return added, err
+	}
+	partial, err := g.marks.partial.Has(b.cid)
+	if partial && b.size > emptyDirectoryBytes && b.cid != g.open.marker {
+		g.kept.addUnfinished(b.size)
+	}
+	return partial, err
 }
 
 func (g *gcRun) behind() bool { return time.Since(g.marks.updated) >= gcUpdateInterval }
@@ -175,7 +195,10 @@ func (g *gcRun) removeSome(ctx context.Context, batch []unmarkedBlock) (rest []u
 	locked := time.Now()
 	// Check the leases before listing the pins: a lease expires only after its pin has arrived.
 	rest = slices.DeleteFunc(batch, func(b unmarkedBlock) bool {
-		_, held := g.node.leases.Holder(dag.Key(b.cid))
+		owner, held := g.node.leases.Holder(dag.Key(b.cid))
+		if held {
+			g.kept.addLeased(owner, b.size)
+		}
 		return held
 	})
 	if current, err = g.markLocked(ctx); current {
@@ -229,7 +252,7 @@ func (g *gcRun) removeUntil(ctx context.Context, batch []unmarkedBlock, end time
 		if i > 0 && time.Now().After(end) {
 			return batch[i:], results, err
 		}
-		marked, failed := g.marks.hasLately(b.cid)
+		marked, failed := g.isMarkedLately(b)
 		switch failed = cmp.Or(failed, ctx.Err()); {
 		case failed != nil:
 			return nil, results, errors.Join(err, failed)

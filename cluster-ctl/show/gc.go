@@ -80,6 +80,7 @@ func (s *Screen) Following(steps iter.Seq2[api.RepoGCStep, error]) iter.Seq2[api
 					fmt.Fprint(s.Err, "\r\x1b[K")
 				}
 				s.Notef("%s: %s", peerName, freed(step))
+				s.noteKept(peerName, step.Outcome)
 			}
 			if !yield(step, err) {
 				return
@@ -105,8 +106,20 @@ func nextPeers(waiting []string) string {
 
 func freed(step api.RepoGCStep) string {
 	text := english.Plural(int(step.Blocks), "block", "") + " removed"
+	if step.Outcome != nil {
+		return text + ", " + humanize.IBytes(step.Outcome.Freed) + " freed"
+	}
 	if step.Bytes > 0 || step.Blocks == 0 { // peers of earlier versions do not report bytes
 		text += ", " + humanize.IBytes(step.Bytes) + " freed"
 	}
 	return text
+}
+
+func (s *Screen) noteKept(peerName string, outcome *api.GCOutcome) {
+	if outcome == nil {
+		return
+	}
+	for _, kept := range outcome.Kept {
+		s.Notef("%s: %s kept for %s", peerName, humanize.IBytes(kept.Bytes), Sentence(kept.For))
+	}
 }

@@ -206,7 +206,7 @@ func (d *Daemon) openHandlers() {
 		d.auth.SetClock(d.cluster.CredentialTime)
 		d.auth.SetDirectory(tokenDirectory{d.state, d.cluster, d.log})
 	}
-	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, OverQuota: d.metrics.OverQuota, Wall: d.now, Unused: naming.IsUnused, IsIndex: mirror.IsIndex})
+	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, OverQuota: d.metrics.OverQuota, Wall: d.now, Unused: naming.IsUnused, IsIndex: mirror.IsIndex, GCOutcomes: d.addGCOutcomes})
 	adder := measuredAdder{d.adder, d.metrics}
 	rest := restapi.New(service, adder, restapi.Config{
 		Publications: d.publisher(),

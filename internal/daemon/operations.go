@@ -26,6 +26,7 @@ func (d *Daemon) openOperations() {
 		d.backupSource().Bindings(),
 		d.restoreOperations(),
 		d.syncOperations(),
+		d.gcOperations(),
 	)...)
 	d.endpoints = append(d.endpoints, d.cluster.Endpoints()...)
 }

@@ -10,6 +10,8 @@ import (
 
 // Local is what an embedded node offers to the rest of its peer beyond its exported methods.
 type Local struct {
+	// LastGC returns the number of GC runs that have ended, and the outcome of the last.
+	LastGC func() (runs uint64, _ api.GCOutcome)
 	// KeepOnArrival is a gc.Watch. It may be called only from Config.Wanted.
 	KeepOnArrival func(ctx context.Context, block cid.Cid, pin api.Pin) error
 }

@@ -39,7 +39,7 @@ func TestGC(t *testing.T) {
 	}
 	t.Log("\n" + told)
 	for _, p := range c.peers {
-		if !strings.Contains(out, p.name) || !regexp.MustCompile(`running GC on `+p.name+`(, then peer\d( and 1 more)?)?\n`+p.name+`: \d+ blocks removed, 1\.4 MiB freed\n`).MatchString(told) {
+		if !strings.Contains(out, p.name) || !regexp.MustCompile(`running GC on `+p.name+`(, then peer\d( and 1 more)?)?\n`+p.name+`: \d+ blocks removed, 1\.[34] MiB freed\n`).MatchString(told) {
 			t.Errorf("of %s nothing is told:\n%s%s", p.name, out, told)
 		}
 	}

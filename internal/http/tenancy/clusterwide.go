@@ -88,7 +88,10 @@ func (s *Service) RepoGC(ctx context.Context, local bool) iter.Seq2[api.RepoGCSt
 	if _, err := caller.Require(ctx); err != nil {
 		return failed[api.RepoGCStep](err)
 	}
-	return s.cluster.RepoGC(ctx, local)
+	if s.gcOutcomes == nil {
+		return s.cluster.RepoGC(ctx, local)
+	}
+	return s.gcOutcomes(ctx, s.cluster.RepoGC(ctx, local))
 }
 
 // RepoStat sums the statistics of the members' repositories.

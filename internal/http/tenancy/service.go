@@ -22,6 +22,8 @@ type Deps struct {
 	Unused func(state.Record) bool
 	// IsIndex reports whether a claim is that of a published pinset, and so unused without its record. It may be nil.
 	IsIndex func(api.ClaimID) bool
+	// GCOutcomes adds to the steps of a GC what it freed and kept. It may be nil.
+	GCOutcomes func(context.Context, iter.Seq2[api.RepoGCStep, error]) iter.Seq2[api.RepoGCStep, error]
 }
 
 // Service implements the service interfaces of the REST API, the proxy and the Pinning Service API
@@ -30,17 +32,19 @@ type Deps struct {
 //
 // It does not embed the cluster, so that a method added there is not exposed until it is scoped here.
 type Service struct {
-	cluster   *cluster.Cluster
-	pinset    *state.Pinset
-	overQuota func()
-	wall      func() time.Time
-	unused    func(state.Record) bool
-	isIndex   func(api.ClaimID) bool
+	cluster    *cluster.Cluster
+	pinset     *state.Pinset
+	overQuota  func()
+	wall       func() time.Time
+	gcOutcomes func(context.Context, iter.Seq2[api.RepoGCStep, error]) iter.Seq2[api.RepoGCStep, error]
+	unused     func(state.Record) bool
+	isIndex    func(api.ClaimID) bool
 }
 
 // New returns a Service that confines each call to the cluster in deps to the caller's namespace.
 func New(deps Deps) *Service {
-	return &Service{cluster: deps.Cluster, pinset: deps.Pinset, overQuota: deps.OverQuota, wall: deps.Wall, unused: deps.Unused, isIndex: deps.IsIndex}
+	return &Service{cluster: deps.Cluster, pinset: deps.Pinset, overQuota: deps.OverQuota, wall: deps.Wall, unused: deps.Unused, isIndex: deps.IsIndex,
+		gcOutcomes: deps.GCOutcomes}
 }
 
 func isAdmin(ctx context.Context) bool { return caller.Of(ctx).May(api.ScopeAdmin) }

@@ -98,7 +98,7 @@ var partOf = map[string][]string{
 	"download link":  {"Links.Put", "Links.Remove"},
 	"feed":           {"Follows.Check", "Follows.Health"},
 	"follow":         {"Follows.Add"},
-	"gc":             {"Audit.Record"},
+	"gc":             {"Audit.Record", "GC.Last"},
 	"import":         {"Namespaces.Import"},
 	"replace token":  {"Tokens.Put", "Tokens.Remove"},
 	"restore":        {"Restore.Place"},
