@@ -67,6 +67,9 @@ func (n *Node) collect(ctx context.Context, report func(api.RepoGCKey), onStale 
 		after = before
 	}
 	n.gc.recordRun(api.GCOutcome{Freed: before - min(before, after), Kept: run.kept.list()}, err)
+	if len(run.kept.leased) > 0 {
+		n.gc.noteKept()
+	}
 	if err != nil {
 		return fmt.Errorf("collect garbage: %w", withCause(ctx, err))
 	}

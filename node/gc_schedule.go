@@ -17,15 +17,17 @@ import (
 )
 
 const (
-	// gcPollInterval is the minimum time between two checks of the repository's size. Up to 100% jitter
+	// gcPollInterval is the minimum time between two attempts at a periodic GC. Up to 100% jitter
 	// is added so that peers started together do not collect together.
 	gcPollInterval = time.Minute
-	// The repository counts as full when its free space is at most fullThreshold bytes and at most 1%
+	// fullPollInterval is the time between two checks whether the repository is full.
+	fullPollInterval = 5 * time.Second
+	// The repository counts as full when its free space is at most fullThreshold bytes and at most a tenth
 	// of its capacity.
 	fullThreshold = 64 << 20
-	// minGCBackoff is the initial delay before GC runs again on a full disk, after a run that failed or
-	// freed under 1% of the repository. It doubles up to GCPeriod.
-	minGCBackoff = 5 * time.Minute
+	// The delay before GC runs again on a full disk without an unpin, after a run that failed or freed under 1% of
+	// the repository, doubles from minGCBackoff to maxGCBackoff or GCPeriod.
+	minGCBackoff, maxGCBackoff = 10 * time.Second, 5 * time.Minute
 )
 
 // gcScheduler runs GC automatically and remembers failures for the gc alert.
@@ -36,7 +38,9 @@ type gcScheduler struct {
 	batchSize  int                               // gcBatchSize, except in tests
 	marksLimit int                               // see mark.Scratch.Limit
 	jitter     func(time.Duration) time.Duration // returns a random duration below its argument
-	unpinned   atomic.Bool                       // there may be new garbage since the last run began
+	unpinned   atomic.Bool                       // a pin was removed or given up since the last run began
+	littered   atomic.Bool                       // there may be other new garbage since then
+	leaseWait  atomic.Int64                      // nanoseconds that all runs have waited for leases to expire
 
 	mu       sync.Mutex
 	runs     uint64
@@ -52,6 +56,9 @@ func newGCScheduler(n *Node) *gcScheduler {
 // Littered notifies the node that it has new garbage although nothing was unpinned, such as a
 // partly fetched pin that is no longer wanted. A full disk then triggers GC again.
 func (n *Node) Littered() { n.gc.unpinned.Store(true) }
+
+// noteKept records that a run has kept blocks which can become garbage without an unpin.
+func (c *gcScheduler) noteKept() { c.littered.Store(true) }
 
 // conditions returns the gc alert if the last scheduled run failed, or if any run hit an unreadable
 // Pebble table file, which makes all later runs fail too.
@@ -98,34 +105,35 @@ func (c *gcScheduler) setLastErr(err error) {
 type repoUsage struct{ used, free uint64 }
 
 func (f repoUsage) capacity() uint64 { return f.used + f.free }
-func (f repoUsage) full() bool       { return f.free <= min(f.capacity()/100, fullThreshold) }
+func (f repoUsage) full() bool       { return f.free <= min(f.capacity()/10, fullThreshold) }
 
 // lastGC describes the previous scheduled run. The zero value means there was none.
 type lastGC struct {
 	sizeAfter uint64 // repository size after the run, in bytes
 	took      time.Duration
+	failed    bool
 	backoff   time.Duration // delay before the next run on a full disk; 0 if the run freed at least 1%
 }
 
 // due reports whether GC should run; idle is the time since the previous run. Marking is expensive,
-// so GC does not repeat until the repository has grown by 1%, or, on a full disk, until something
-// was unpinned. A full disk does not wait for the period, but spends at most a quarter of the time in GC.
-func (l lastGC) due(now repoUsage, watermark int, idle, period time.Duration, unpinned bool) bool {
+// so GC does not repeat until the repository has grown by 1%, a pin was removed, or, on a full disk, there may be other new
+// garbage. A full disk does not wait for the period, but spends at most a quarter of the time in GC.
+func (l lastGC) due(now repoUsage, watermark int, idle, period time.Duration, unpinned, littered bool) bool {
 	grown := now.used >= l.sizeAfter+l.sizeAfter/100
-	if now.full() && (grown || unpinned) && idle >= max(l.backoff, 3*l.took) {
+	if now.full() && idle >= 3*l.took && (unpinned || (grown || littered) && idle >= l.backoff) {
 		return true
 	}
-	return now.used >= now.capacity()/100*uint64(watermark) && grown && idle >= period
+	return now.used >= now.capacity()/100*uint64(watermark) && (grown || unpinned || l.failed) && idle >= period
 }
 
 // next returns the record of a GC run that changed the usage from before to after; l is the run before it.
 func (l lastGC) next(before, after repoUsage, took, period time.Duration, err error) lastGC {
-	next := lastGC{sizeAfter: after.used, took: took}
+	next := lastGC{sizeAfter: after.used, took: took, failed: err != nil}
 	if err != nil {
 		next.sizeAfter = l.sizeAfter
 	}
 	if err != nil || after.used > before.used-before.used/100 {
-		next.backoff = min(max(2*l.backoff, minGCBackoff), period)
+		next.backoff = min(max(2*l.backoff, minGCBackoff), maxGCBackoff, period)
 	}
 	return next
 }
@@ -138,11 +146,16 @@ func (c *gcScheduler) run(ctx context.Context) {
 	if c.node.gcScratch().HasCheckpoint() { // an interrupted run does not wait for the period again
 		ended = ended.Add(-period)
 	}
-	for backoff.Sleep(ctx, pause+c.jitter(pause)) {
+	for next := time.Now().Add(pause + c.jitter(pause)); backoff.Sleep(ctx, min(fullPollInterval, pause)); {
 		now, err := c.usage(ctx)
+		if !time.Now().Before(next) {
+			next = time.Now().Add(pause + c.jitter(pause))
+		} else if err != nil || !now.full() {
+			continue
+		}
 		switch {
 		case err != nil:
-		case !last.due(now, c.node.config.GCWatermark, time.Since(ended), period, c.unpinned.Load()):
+		case !last.due(now, c.node.config.GCWatermark, time.Since(ended), period, c.unpinned.Load(), c.littered.Load()):
 			if !now.full() && now.used < now.capacity()/100*uint64(c.node.config.GCWatermark) {
 				c.setLastErr(nil) // below the watermark, an earlier failure no longer matters
 				worker.Report(ctx, nil)
@@ -153,11 +166,12 @@ func (c *gcScheduler) run(ctx context.Context) {
 			if end == nil {
 				continue
 			}
-			begun := time.Now()
+			begun, waited := time.Now(), c.leaseWait.Load()
 			after, stale, failed := c.collect(ctx, now)
 			end()
 			ended, err = time.Now(), failed
-			if last = last.next(now, after, ended.Sub(begun), period, err); stale {
+			took := ended.Sub(begun) - time.Duration(c.leaseWait.Load()-waited)
+			if last = last.next(now, after, took, period, err); stale {
 				last.sizeAfter = 0 // the next run need not wait for growth
 			}
 		}
@@ -176,8 +190,9 @@ func (c *gcScheduler) run(ctx context.Context) {
 func (c *gcScheduler) collect(ctx context.Context, now repoUsage) (after repoUsage, stale bool, err error) {
 	c.node.logger.Info("repository usage is above the GC threshold; collecting garbage", "used", now.used, "free", now.free)
 	c.unpinned.Store(false)
+	c.littered.Store(false)
 	if err := c.node.collect(ctx, nil, func() { stale = true }); err != nil {
-		c.unpinned.Store(true) // the garbage is still there
+		c.littered.Store(true) // the garbage is still there
 		return repoUsage{}, false, err
 	}
 	after, err = c.usage(ctx)

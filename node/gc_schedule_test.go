@@ -21,7 +21,7 @@ func TestGCDue(t *testing.T) {
 		last     lastGC
 		now      repoUsage
 		idle     time.Duration
-		unpinned bool
+		littered bool
 		want     bool
 	}{
 		{"there is room", lastGC{}, half, 24 * time.Hour, true, false},
@@ -31,15 +31,19 @@ func TestGCDue(t *testing.T) {
 		{"little room, and it has grown since", lastGC{sizeAfter: 90 * gib}, nearlyFull, time.Hour, false, true},
 		{"no room, just started", lastGC{}, whole, time.Minute, false, true},
 		{"no room, all was needed, nothing has changed", before, whole, 24 * time.Hour, false, false},
-		{"no room, all was needed, something was unpinned", before, whole, time.Minute, true, true},
+		{"no room, all was needed, there is new garbage", before, whole, time.Minute, true, true},
 		{"no room, the last one was in vain", lastGC{sizeAfter: before.sizeAfter, backoff: minGCBackoff}, whole, minGCBackoff - 1, true, false},
 		{"no room, the last one was in vain a while ago", lastGC{sizeAfter: before.sizeAfter, backoff: minGCBackoff}, whole, minGCBackoff, true, true},
 		{"no room, the last one took long", lastGC{sizeAfter: before.sizeAfter, took: 10 * time.Minute}, whole, 29 * time.Minute, true, false},
 		{"no room, the last one took long, a while ago", lastGC{sizeAfter: before.sizeAfter, took: 10 * time.Minute}, whole, 30 * time.Minute, true, true},
 	} {
-		if got := tc.last.due(tc.now, 90, tc.idle, time.Hour, tc.unpinned); got != tc.want {
+		if got := tc.last.due(tc.now, 90, tc.idle, time.Hour, false, tc.littered); got != tc.want {
 			t.Errorf("%s: due is %v", tc.name, got)
 		}
+	}
+	vain := lastGC{sizeAfter: before.sizeAfter, took: time.Second, backoff: maxGCBackoff}
+	if !vain.due(whole, 90, 3*time.Second, time.Hour, true, false) || vain.due(whole, 90, 2*time.Second, time.Hour, true, false) {
+		t.Error("after an unpin on a full disk, only the duration of the last run should count")
 	}
 }
 
@@ -50,12 +54,12 @@ func TestGCBackoff(t *testing.T) {
 	var rests []time.Duration
 	for range 6 {
 		last = last.next(full, repoUsage{995, 5}, time.Second, time.Hour, nil)
-		rests = append(rests, last.backoff/time.Minute)
+		rests = append(rests, last.backoff/time.Second)
 	}
-	if want := []time.Duration{5, 10, 20, 40, 60, 60}; !slices.Equal(rests, want) || last.sizeAfter != 995 {
+	if want := []time.Duration{10, 20, 40, 80, 160, 300}; !slices.Equal(rests, want) || last.sizeAfter != 995 {
 		t.Errorf("rests %v, left %d", rests, last.sizeAfter)
 	}
-	if failed := last.next(full, repoUsage{}, time.Second, time.Hour, errors.New("it is busy")); failed.backoff != time.Hour || failed.sizeAfter != 995 {
+	if failed := last.next(full, repoUsage{}, time.Second, time.Hour, errors.New("it is busy")); failed.backoff != maxGCBackoff || failed.sizeAfter != 995 {
 		t.Errorf("after a failure: %+v", failed)
 	}
 	if good := last.next(full, repoUsage{900, 100}, time.Second, time.Hour, nil); good.backoff != 0 || good.sizeAfter != 900 {
@@ -113,7 +117,7 @@ func TestFullDiskIsUrgent(t *testing.T) {
 	if err != nil || !now.full() || now.used == 0 {
 		t.Fatalf("%+v, %v", now, err)
 	}
-	if !(lastGC{}).due(now, 90, 0, time.Hour, false) || (lastGC{sizeAfter: now.used}).due(now, 90, 24*time.Hour, time.Hour, false) {
+	if !(lastGC{}).due(now, 90, 0, time.Hour, false, false) || (lastGC{sizeAfter: now.used}).due(now, 90, 24*time.Hour, time.Hour, false, false) {
 		t.Errorf("of %+v all may be needed, or not", now)
 	}
 }

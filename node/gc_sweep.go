@@ -71,9 +71,11 @@ func (g *gcRun) sweep(ctx context.Context) error {
 	if err := g.marks.markAll(ctx); err != nil {
 		return g.marks.explain(ctx, err)
 	}
+	marked := time.Now()
 	if err := g.node.leases.AwaitExpiry(ctx); err != nil {
 		return err
 	}
+	g.node.gc.leaseWait.Add(int64(time.Since(marked)))
 	var batch []unmarkedBlock
 	for block, err := range g.unmarked(ctx) {
 		if batch = append(batch, block); err == nil && len(batch) >= g.node.gc.batchSize {

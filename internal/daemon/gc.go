@@ -33,3 +33,9 @@ func (d *Daemon) addGCOutcomes(ctx context.Context, steps iter.Seq2[api.RepoGCSt
 		return run.Number, run.Outcome, err
 	}).AddOutcomes(ctx, steps)
 }
+
+func (d *Daemon) noteKept() {
+	if d.localNode.Kept != nil {
+		d.localNode.Kept()
+	}
+}

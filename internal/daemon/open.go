@@ -447,6 +447,7 @@ func (d *Daemon) initGC() {
 			Collecting: func() bool { return d.cluster.Collecting() > 0 },
 			Completed:  d.completedGCs,
 			Now:        d.now,
+			Members:    d.reusePeers(),
 			Logger:     d.loggerFor("gc"),
 		},
 		Self:        d.ID(),
@@ -454,7 +455,7 @@ func (d *Daemon) initGC() {
 		NeverStored: d.trackerSeam.NeverStored,
 		External:    d.opts.Config.IPFSNode != "",
 		MayDelete:   d.checker.MayDelete,
-		OnKept:      d.noteGarbage,
+		OnKept:      d.noteKept,
 		Watch:       d.localNode.KeepOnArrival,
 		Wall:        d.seams.Wall,
 	})

@@ -14,4 +14,6 @@ type Local struct {
 	LastGC func() (runs uint64, _ api.GCOutcome)
 	// KeepOnArrival is a gc.Watch. It may be called only from Config.Wanted.
 	KeepOnArrival func(ctx context.Context, block cid.Cid, pin api.Pin) error
+	// Kept says that GC keeps blocks which can become garbage without an unpin, so that a full disk is collected again.
+	Kept func()
 }

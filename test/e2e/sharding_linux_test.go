@@ -59,7 +59,7 @@ func TestContentLargerThanAPeer(t *testing.T) {
 	reader.Shell(sh + `test $(content | ipfs add -Q --only-hash) = $root
 		ipfs cat $root | cmp - <(content)
 		test $(ipfs swarm peers | sed 's|.*/||' | sort -u | wc -l) = 1`)
-	holder.Shell("test $(" + localIPFS + " refs local | wc -l) = " + stored)
+	holder.Shell("test $(" + localIPFS + " refs local | wc -l) -le " + stored) // a nearly full peer may have run GC
 
 	used := 0
 	for _, p := range peers {

@@ -81,8 +81,8 @@ func HasSize(report api.PinInfoShort, mode api.PinMode) bool {
 // GaveUp reports whether the peer stopped fetching because of a size limit or a full disk. A once
 // complete copy that lost blocks does not count: it may be the only one.
 func GaveUp(report api.PinInfoShort) bool {
-	return StateOf(report) == Failed && (report.ErrorCode == api.CodeTooLarge && report.Reason != api.ReasonIncomplete ||
-		report.ErrorCode == api.CodeNoSpace && report.NextAttempt == nil)
+	return StateOf(report) == Failed && report.Reason != api.ReasonIncomplete &&
+		(report.ErrorCode == api.CodeTooLarge || report.ErrorCode == api.CodeNoSpace && report.NextAttempt == nil)
 }
 
 // GaveUp is the function GaveUp for this holder.

@@ -59,6 +59,7 @@ type Coordinator struct {
 
 // Init prepares the Coordinator for use. It must be called before any other method.
 func (c *Coordinator) Init(deps CoordinatorDeps) {
+	deps.self = deps.Self
 	c.deps = deps
 	if deps.External {
 		deps.Node, deps.Completed = nil, nil

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
@@ -47,6 +49,7 @@ type GuardDeps struct {
 	Cluster Cluster
 	Node    Node                  // nil if the node's GC keeps only its own pins
 	View    func() []api.PeerView // the leader's view of the members
+	Members *reuse.Peers          // say which roots they have; may be nil
 	// Collecting reports whether a GC that began with Await is running on this peer.
 	Collecting func() bool
 	// Completed counts this peer's completed GC runs. If it is nil, every run counts as completed.
@@ -56,6 +59,7 @@ type GuardDeps struct {
 
 	// forAllPeers says that the caller frees space on every peer, so a pin that lacks space anywhere has stalled.
 	forAllPeers bool
+	self        peer.ID
 }
 
 // Guard keeps unpinned content while an incomplete pin may link to it (INV-LINKED). It maintains a
@@ -136,13 +140,13 @@ func (g *Guard) active() bool {
 func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 	deadline := time.Now().Add(awaitTimeout)
 	target, err := g.refresh(ctx, latest)
+	urgent := g.deps.Node != nil && g.short(ctx)
 	for wait := 10 * time.Millisecond; err == nil && !g.reached(target) && time.Now().Before(deadline); wait = min(2*wait, time.Second) {
 		if !backoff.Sleep(ctx, wait) {
 			return false, ctx.Err()
 		}
 		_, err = g.refresh(ctx, target)
 	}
-	urgent := err == nil && !g.reached(target) && g.urgent(ctx)
 	var completed uint64
 	if g.deps.Completed != nil {
 		completed = g.deps.Completed()
@@ -157,7 +161,10 @@ func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 	case err != nil:
 	case horizon >= target:
 		proceed = true
-	case horizon > g.collected && !g.incomplete.awaitsShards(), horizon > 0 && urgent:
+	case horizon > 0 && urgent:
+		g.incomplete.releaseOthers()
+		fallthrough
+	case horizon > g.collected && !g.incomplete.awaitsShards():
 		proceed, err = true, g.incomplete.explain("recently unpinned content was kept")
 	default:
 		err = g.incomplete.explain("nothing was removed")
@@ -171,15 +178,6 @@ func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 		g.deferral.last, g.deferral.why = time.Now(), err
 	}
 	return proceed, err
-}
-
-// urgent reports whether the disk is so full that collecting never-pinned blocks is worthwhile.
-func (g *Guard) urgent(ctx context.Context) bool {
-	if g.deps.Node == nil {
-		return false
-	}
-	full, err := nearlyFull(ctx, g.deps.Node)
-	return full && err == nil
 }
 
 // Prepare calls Await unless the running GC began with Await and the Guard still knows which
@@ -290,7 +288,7 @@ func (g *Guard) refresh(ctx context.Context, towards uint64) (target uint64, err
 		return 0, err
 	}
 	checker := newStallChecker(g.absence, g.deps.View(), g.deps.Tracker)
-	if checker.now = g.deps.Now(); g.deps.forAllPeers {
+	if checker.now, checker.short = g.deps.Now(), g.short(ctx); g.deps.forAllPeers {
 		checker.full = func() bool { return true }
 	}
 	scanned := false
@@ -341,7 +339,11 @@ func (g *Guard) scan(ctx context.Context, checker *stallChecker) error {
 		for _, pin := range batch {
 			found.pins[pin.Cid.Cid] = &entry{revision: pin.Revision}
 		}
-		err := found.record(checker, batch, g.statuses(ctx, batch))
+		infos := g.statuses(ctx, batch)
+		if checker.short {
+			checker.rootless = g.rootless(ctx, batch, infos)
+		}
+		err := found.record(checker, batch, infos)
 		batch = batch[:0]
 		return err
 	}
@@ -382,6 +384,9 @@ func (g *Guard) poll(ctx context.Context, checker *stallChecker, cids []cid.Cid,
 		infos := g.statuses(ctx, pins)
 		if thorough && g.deps.Node != nil {
 			g.addLocalCopies(ctx, pins, infos)
+		}
+		if checker.short {
+			checker.rootless = g.rootless(ctx, pins, infos)
 		}
 		if err := ctx.Err(); err != nil {
 			return err

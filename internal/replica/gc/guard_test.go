@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/ipfs/go-cid"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
@@ -319,7 +318,8 @@ func TestGuardIgnoresFailuresDuringAnOutage(t *testing.T) {
 	})
 }
 
-func TestGuardWaitsForASilentHolderForALimitedTime(t *testing.T) {
+// Silence is no evidence, however long it lasts.
+func TestGuardWaitsForASilentHolder(t *testing.T) {
 	for _, state := range []api.PeerState{api.PeerUp, api.PeerDown} {
 		withGuard(t, func(g *guarded) {
 			g.accept("new", api.StatusClusterError)
@@ -327,9 +327,9 @@ func TestGuardWaitsForASilentHolderForALimitedTime(t *testing.T) {
 			if err := g.collect(deferred); !strings.Contains(err.Error(), "other does not answer") {
 				g.Error(err)
 			}
-			time.Sleep(absentLimit - 2*time.Minute)
+			time.Sleep(25 * time.Hour)
 			_ = g.collect(deferred)
-			time.Sleep(2 * time.Minute)
+			g.unpin("new")
 			_ = g.collect(full)
 		})
 	}
@@ -392,42 +392,23 @@ func TestGuardDefersAnUrgentGCWithoutAHorizon(t *testing.T) {
 	})
 }
 
-// Each pin is replaced by the next while it is pending. Only pins of which no block can be found
-// stop passing the floor on.
-func TestGuardBoundsInheritanceThroughEmptyPins(t *testing.T) {
-	for _, test := range []struct {
-		short api.PinInfoShort
-		other api.PeerState
-		ends  bool
-	}{
-		{api.PinInfoShort{Status: api.StatusPinning}, api.PeerUp, true},
-		{api.PinInfoShort{Status: api.StatusPinning}, api.PeerUnknown, false},
-		{api.PinInfoShort{Status: api.StatusPinning, Blocks: 1}, api.PeerUp, false},
-		{api.PinInfoShort{Status: api.StatusPinQueued}, api.PeerUp, false},
-	} {
-		withGuard(t, func(g *guarded) {
-			g.accept("old", api.StatusPinned)
-			_ = g.collect(full)
-			g.setState(test.other)
-			previous, began := "old", time.Now()
-			for i := 0; time.Since(began) < absentLimit+10*time.Minute; i++ {
-				name := fmt.Sprint("new", i)
-				g.accept(name, test.short.Status)
-				test.short.Timestamp = time.Now()
-				g.set(name, test.short)
-				g.unpin(previous)
-				previous = name
-				if proceed, _ := g.guard.Await(g.Context()); proceed && time.Since(began) < absentLimit {
-					g.Fatalf("INV-LINKED: %+v: a GC runs after %s", test, time.Since(began))
-				}
-				time.Sleep(time.Minute - awaitTimeout)
-			}
-			roots, _, err := g.guard.Unpinned(0)
-			if kept := slices.Contains(roots, cidOf("old").Cid); err != nil || kept == test.ends {
-				g.Errorf("%+v: the first pin is kept: %v (%v)", test, kept, err)
-			}
-		})
-	}
+// Each pin is replaced by the next while it is pending. Only a full disk ends such a chain.
+func TestGuardFollowsLongChains(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		g.accept("old", api.StatusPinned)
+		_ = g.collect(full)
+		previous := "old"
+		for i := range 100 {
+			name := fmt.Sprint("new", i)
+			g.accept(name, api.StatusPinning)
+			g.unpin(previous)
+			previous = name
+			_ = g.collect(deferred)
+			time.Sleep(time.Minute)
+		}
+		g.fillDisk()
+		_ = g.collect(full)
+	})
 }
 
 // A pin that failed before this peer started is pending until its retry, which may be an hour away.
@@ -471,13 +452,13 @@ func TestStalledOn(t *testing.T) {
 			"declined":                   {short: api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge, Timestamp: earlier}, stall: true},
 			"undecodable":                {short: api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeInvalid, AttemptCount: 1, NextAttempt: &now}, stall: true},
 			"disk error":                 {short: api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonInternal, AttemptCount: 1, NextAttempt: &now}},
-			"disk errors for hours":      {short: api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonInternal, AttemptCount: stallAttempts, NextAttempt: &now}, stall: true},
+			"disk errors for hours":      {short: api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonInternal, AttemptCount: 20, NextAttempt: &now}},
 			"retry without a block":      {short: retry, stall: true},
 			"retry with blocks":          {short: walked},
 			"retry that got no further":  {short: walked, before: true, stall: true},
 			"retry that got further":     {short: resumed, before: true},
 		} {
-			j := &stallChecker{allUp: time.Hour, lost: map[peer.ID]bool{}, full: func() bool { return test.full }}
+			j := &stallChecker{allUp: time.Hour, full: func() bool { return test.full }}
 			if got := j.stalledOn(api.PeerView{}, test.short, &entry{stalled: test.before, blocks: 7}); got != test.stall {
 				t.Errorf("%s: stalled is %v", name, got)
 			}

@@ -40,22 +40,20 @@ type incomplete struct {
 // entry is a pin without a complete copy, or one that awaits its second. It is pending, and so delays GC, unless its
 // fetch has stalled.
 type entry struct {
-	floors
+	floor    uint64 // it may depend on anything unpinned after this log index
 	revision uint64
 	stalled  bool
-	empty    bool      // being fetched with all members up, but no holder has a block
-	failed   bool      // still pending only because holders are waiting to retry a failed attempt
-	unlinked bool      // it may need shards that are not in the pinset yet, to which no root leads
-	blocks   uint64    // highest block count of any holder so far
-	unknown  time.Time // since when it is pending only because holders do not respond
-	why      string    // why it is pending
+	failed   bool   // still pending only because holders are waiting to retry a failed attempt
+	unlinked bool   // it may need shards that are not in the pinset yet, to which no root leads
+	blocks   uint64 // highest block count of any holder so far
+	why      string // why it is pending
 }
 
 func (in *incomplete) reset() { *in = incomplete{pinset: in.pinset} }
 
 // follow applies new pinset changes, or resets the state if the change feed has dropped some.
 func (in *incomplete) follow() error {
-	inherited := floorsAt(math.MaxUint64)
+	inherited := uint64(math.MaxUint64)
 	// A missing pin may have been unpinned after the changes that were read. Read again, so that the
 	// pins accepted in between also protect what it may have depended on.
 	for again := in.seen > 0; again; {
@@ -73,15 +71,14 @@ func (in *incomplete) follow() error {
 				return fmt.Errorf("read the pinset: %w", err)
 			}
 			if applied = max(applied, change.Index); dropped {
-				inherited.inherit(passed)
-				again = true
+				inherited, again = min(inherited, passed), true
 			}
 		}
 		in.seen = applied
 	}
-	if inherited.floor < math.MaxUint64 {
+	if inherited < math.MaxUint64 {
 		for _, e := range in.pins {
-			e.inherit(inherited)
+			e.floor = min(e.floor, inherited)
 		}
 	}
 	return nil
@@ -89,31 +86,31 @@ func (in *incomplete) follow() error {
 
 // apply applies one change. dropped reports that a pending pin was unpinned; later pins may link
 // through it to whatever it depended on, so they inherit its floor.
-func (in *incomplete) apply(change api.Change) (passed floors, dropped bool, err error) {
+func (in *incomplete) apply(change api.Change) (floor uint64, dropped bool, err error) {
 	c := change.Cid.Cid
 	pin, exists, err := in.pinset.Get(c)
 	if err != nil {
-		return floors{}, false, err
+		return 0, false, err
 	}
-	before, own := in.pins[c], floorsAt(in.target)
+	before, floor := in.pins[c], in.target
 	if before != nil {
-		own = before.floors
+		floor = before.floor
 		in.forget(c)
 	}
 	if exists {
-		in.pins[c] = &entry{revision: pin.Revision, floors: own}
+		in.pins[c] = &entry{revision: pin.Revision, floor: floor}
 	}
 	if exists && pin.Mode.MaxDepth() < 0 {
 		if pin.Claimed && pin.MaxSize > 0 { // the only claim that allowed its size may have been removed
 			in.unpinned[c] = change.Index
 		}
-		return floors{}, false, nil
+		return 0, false, nil
 	}
 	in.unpinned[c] = change.Index // a non-recursive pin may have been recursive before
 	if before == nil || before.stalled {
-		return floors{}, false, nil
+		return 0, false, nil
 	}
-	return own.passedOn(before.empty), true, nil
+	return floor, true, nil
 }
 
 func (in *incomplete) forget(c cid.Cid) {
@@ -216,6 +213,9 @@ func (in *incomplete) explain(outcome string) error {
 	if oldest.why != "" {
 		which += " (" + oldest.why + ")"
 	}
+	if namespaces, _ := in.namespacesOf(example); len(namespaces) > 0 && namespaces[0] != api.DefaultNamespace {
+		which += " of namespace " + namespaces[0]
+	}
 	if others := len(in.pins) - in.stalled - 1; others > 0 {
 		which += fmt.Sprintf(" and %d more", others)
 	}
@@ -226,35 +226,4 @@ func (in *incomplete) explain(outcome string) error {
 	}
 	return api.Errorf(api.CodeUnavailable, "%w; "+
 		"run the GC again when 'cluster-ctl status %s' shows it as pinned or failed, or unpin it", cause, example)
-}
-
-// floors holds the log indexes after which an incomplete pin may depend on unpinned content.
-type floors struct {
-	floor uint64    // the pin may depend on anything unpinned after this index
-	firm  uint64    // floor, ignoring what was inherited from pins that had no block yet; at least floor
-	since time.Time // when a pin without any block first passed floor on; used if floor is below firm
-}
-
-func floorsAt(index uint64) floors { return floors{floor: index, firm: index} }
-
-// inherit makes a pin also protect the unpinned content that a removed incomplete pin may have needed.
-func (f *floors) inherit(from floors) {
-	if from.floor < f.floor || from.floor == f.floor && from.since.Before(f.since) {
-		f.floor, f.since = from.floor, from.since
-	}
-	f.firm = min(f.firm, from.firm)
-}
-
-// passedOn returns the floors that other pins inherit when a pending pin is unpinned. empty means
-// that no peer had a block of it. Such pins pass a floor on for at most absentLimit; otherwise a
-// client that keeps pinning and unpinning unobtainable CIDs would block GC forever.
-func (f floors) passedOn(empty bool) floors {
-	if !empty {
-		return f
-	}
-	if f.floor == f.firm || time.Since(f.since) >= absentLimit {
-		f.floor, f.since = f.firm, time.Now()
-	}
-	f.firm = math.MaxUint64
-	return f
 }

@@ -29,6 +29,7 @@ type Pinset interface {
 	Shards(layout string) iter.Seq2[api.Pin, error]
 	// Changes returns the changes after an index, if they are still known.
 	Changes(since uint64) (changes []api.Change, known bool)
+	NamespaceChanges(namespace string, since uint64, enough int) ([]api.Change, error)
 }
 
 // Tracker reports this peer's pin statuses.

@@ -1,11 +1,12 @@
 package gc
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
@@ -13,72 +14,53 @@ import (
 )
 
 const (
-	// absentLimit is how long GC waits for a member that is down or unresponsive.
-	absentLimit = time.Hour
 	// fairAttempt is how long all members must have been up before a failed attempt proves that none of
 	// them has the blocks. It exceeds the interval at which a fetch queries them again.
 	fairAttempt = 30 * time.Second
 	// retryGrace is the time allowed for a retry's first block, and for the leader to move a declined pin.
 	retryGrace = 10 * time.Second
-	// stallAttempts is the number of failures of any kind after which a pin counts as stalled. They
-	// take over three hours.
-	stallAttempts = 12
+	// fullAttempts is the number of failures of any kind after which a pin yields to a full disk.
+	fullAttempts = 3
 	// unplacedAttempts is the same for a build that cannot place its shards. They take two to three minutes.
 	unplacedAttempts = 5
 	// queuedOnFull is how long a pin waits on a full disk before it counts as out of space.
 	queuedOnFull = 2 * time.Minute
 )
 
-// absence records when members were down.
+// absence records when a member was last down.
 type absence struct {
-	mu    sync.Mutex
-	since map[peer.ID]time.Time // for members that are down now
-	last  time.Time             // when a member was last seen down for less than absentLimit
+	mu   sync.Mutex
+	last time.Time
 }
 
-func newAbsence() *absence { return &absence{since: map[peer.ID]time.Time{}, last: time.Now()} }
+func newAbsence() *absence { return &absence{last: time.Now()} }
 
-// sample records which members are down. It returns those that have been down for absentLimit or
-// longer, and for how long all the others have been up.
-func (a *absence) sample(views []api.PeerView) (lost map[peer.ID]bool, allUp time.Duration) {
+// sample returns for how long all members have been up.
+func (a *absence) sample(views []api.PeerView) (allUp time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	now, since, lost := time.Now(), map[peer.ID]time.Time{}, map[peer.ID]bool{}
-	if len(views) == 0 {
-		a.last = now
+	// Fetches avoid a sick member, so their failure says little about its blocks.
+	absent := func(v api.PeerView) bool { return v.Sick != nil || v.State != api.PeerUp && v.State != api.PeerSuspect }
+	if len(views) == 0 || slices.ContainsFunc(views, absent) {
+		a.last = time.Now()
 	}
-	for _, view := range views {
-		if view.Sick != nil { // fetches avoid it, so their failure says little about its blocks
-			a.last = now
-		}
-		if view.State == api.PeerUp || view.State == api.PeerSuspect {
-			continue
-		}
-		id := view.Report.Peer
-		if since[id] = a.since[id]; since[id].IsZero() {
-			since[id] = now.Add(-view.Silent)
-		}
-		// PeerUnknown means that this peer has no leader, so it may itself be the absent one.
-		if lost[id] = view.State != api.PeerUnknown && now.Sub(since[id]) >= absentLimit; !lost[id] {
-			a.last = now
-		}
-	}
-	a.since = since
-	return lost, now.Sub(a.last)
+	return time.Since(a.last)
 }
 
 // stallChecker decides whether incomplete pins have stalled, from one snapshot of the cluster.
 type stallChecker struct {
 	views map[string]api.PeerView // by peer ID as text
-	lost  map[peer.ID]bool
-	now   time.Time // by the agreed clock
+	now   time.Time               // by the agreed clock
 	allUp time.Duration
 	full  func() bool // a local pin waits for space that only GC can free
+
+	// short says that the disk is nearly full, which is the only reason to give a pin up without evidence.
+	short    bool
+	rootless map[cid.Cid]bool // if short, the pins whose root is on no member that answers
 }
 
 func newStallChecker(absent *absence, views []api.PeerView, tracker Tracker) *stallChecker {
-	j := &stallChecker{views: map[string]api.PeerView{}}
-	j.lost, j.allUp = absent.sample(views)
+	j := &stallChecker{views: map[string]api.PeerView{}, allUp: absent.sample(views)}
 	for _, view := range views {
 		j.views[view.Report.Peer.String()] = view
 	}
@@ -93,28 +75,26 @@ func newStallChecker(absent *absence, views []api.PeerView, tracker Tracker) *st
 	return j
 }
 
-// update marks an incomplete pin as stalled if it has stalled on every holder.
+// update marks an incomplete pin as stalled if it has stalled on every holder, or yields to a full disk.
 func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 	var working, unknown string
 	var blocks uint64
-	holders := 0
-	e.empty, e.failed = false, false
-	if (copies.Summary{Reports: reports, Pin: pin}).Oversized() {
-		e.stalled = true // no peer will complete it
+	e.failed = false
+	if (copies.Summary{Reports: reports, Pin: pin}).Oversized() || j.short && (reports.HasCopy() || j.rootless[pin.Cid.Cid]) {
+		e.stalled = true
 		return
 	}
-	searching, active, builder := false, false, layout.Of(pin).Builder(reports)
+	answered, returning, active, builder := false, false, false, layout.Of(pin).Builder(reports)
 	for _, holder := range reports.Holders() {
 		status, view := holder.PinInfoShort, j.views[holder.Peer]
 		if holder.State() == copies.Releasing || holder.Complete() {
 			continue
 		}
-		holders, blocks = holders+1, max(blocks, status.Blocks)
-		switch {
-		case holder.State() == copies.Unreachable:
-			if !j.lost[view.Report.Peer] {
-				unknown = status.PeerName + " does not answer"
-			}
+		if blocks = max(blocks, status.Blocks); holder.State() == copies.Unreachable {
+			unknown, returning = status.PeerName+" does not answer", returning || !view.State.Lost()
+			continue
+		}
+		switch answered = true; {
 		case builder != "" && holder.Peer != builder: // it only waits
 		case builder != "" && status.Reason.NoCapacity() && holder.State() == copies.Failed && j.allUp >= fairAttempt:
 			// Its shards may fit only after GC on other peers. That may remove blocks that it needs, so it first retries.
@@ -124,22 +104,15 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 		case !j.stalledOn(view, status, e):
 			working = status.Status.String() + " on " + status.PeerName
 			active = active || status.Status != api.StatusPinError
-			searching = searching || j.searching(view, status)
 		}
 	}
-	if holders == 0 {
+	if !answered && unknown == "" {
 		unknown = "no member holds it"
+	} else if j.short && (answered || !returning) {
+		unknown = ""
 	}
-	if working != "" || unknown == "" {
-		e.unknown = time.Time{}
-	} else if e.unknown.IsZero() {
-		e.unknown = time.Now()
-	}
-	if e.why = working; working == "" && unknown != "" && time.Since(e.unknown) < absentLimit {
-		e.why = unknown
-	}
-	e.stalled, e.blocks = e.why == "", max(e.blocks, blocks)
-	e.empty, e.failed = searching && unknown == "" && e.blocks == 0, working != "" && !active
+	e.why = cmp.Or(working, unknown)
+	e.stalled, e.blocks, e.failed = e.why == "", max(e.blocks, blocks), working != "" && !active
 }
 
 // stalledOn reports whether a pin has stalled on one holder. A first attempt, however slow or long
@@ -150,7 +123,9 @@ func (j *stallChecker) stalledOn(holder api.PeerView, status api.PinInfoShort, b
 	switch {
 	case failed && status.NextAttempt == nil: // the holder has given up
 		return status.ErrorCode == api.CodeNoSpace || age.Abs() >= retryGrace
-	case failed && (status.ErrorCode == api.CodeInvalid || status.AttemptCount >= stallAttempts && status.ErrorCode != api.CodeNoSpace):
+	case failed && status.ErrorCode == api.CodeInvalid:
+		return true
+	case j.short && status.AttemptCount >= fullAttempts && status.ErrorCode != api.CodeNoSpace && !advances(holder, status, before):
 		return true
 	case status.ErrorCode == api.CodeNoSpace && status.Status != api.StatusPinning:
 		return j.full()
@@ -164,6 +139,16 @@ func (j *stallChecker) stalledOn(holder api.PeerView, status api.PinInfoShort, b
 		return max(age, 0)+fairAttempt <= j.allUp
 	}
 	return j.searching(holder, status)
+}
+
+// advances reports whether an attempt is running and has lately begun or counted a block. A retry counts the local
+// blocks again, so a pin that has stalled must also get further than before.
+func advances(holder api.PeerView, status api.PinInfoShort, before *entry) bool {
+	limit := retryGrace
+	if status.LastBlockAt != nil && !status.LastBlockAt.Before(status.Timestamp) {
+		limit, status.Timestamp = fairAttempt, *status.LastBlockAt
+	}
+	return status.Status == api.StatusPinning && ageOf(holder, status) < limit && (!before.stalled || status.Blocks > before.blocks)
 }
 
 // searching reports whether a running attempt has received no block although all members are up

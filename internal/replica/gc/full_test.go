@@ -1,0 +1,173 @@
+package gc
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+const silent = "makes a member fail"
+
+// member has the roots of some pins.
+type member struct {
+	reuse.Peer
+	roots []string
+}
+
+func (m member) Has(_ context.Context, cids []api.Cid) (has []bool, _ error) {
+	if slices.Contains(m.roots, silent) {
+		return nil, context.DeadlineExceeded
+	}
+	for _, c := range cids {
+		has = append(has, slices.ContainsFunc(m.roots, func(name string) bool { return cidOf(name) == c }))
+	}
+	return has, nil
+}
+
+// fillDisk leaves this peer no space, and lets it ask a member that has the given roots.
+func (g *guarded) fillDisk(roots ...string) {
+	g.free = 0
+	g.guard.deps.Members = &reuse.Peers{Up: func() []peer.ID { return []peer.ID{other()} }, At: func(peer.ID) reuse.Peer { return member{roots: roots} }}
+}
+
+func TestPinsWithoutBlocksYieldToAFullDisk(t *testing.T) {
+	for _, status := range []api.TrackerStatus{api.StatusPinQueued, api.StatusPinning, api.StatusClusterError} {
+		withGuard(t, func(g *guarded) {
+			g.accept("old", api.StatusPinned)
+			g.setState(api.PeerDown)
+			for i := range 2 * batchSize {
+				g.accept(fmt.Sprint("absent", i), status)
+			}
+			g.unpin("old")
+			_ = g.collect(deferred)
+			g.fillDisk()
+			began := time.Now()
+			if _ = g.collect(full); time.Since(began) > 0 {
+				g.Errorf("the GC waited for %s", time.Since(began))
+			}
+		})
+	}
+}
+
+// INV-LINKED
+func TestPinWithARootYieldsOnlyAfterFailures(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		g.accept("old", api.StatusPinned)
+		_ = g.collect(full)
+		g.accept("new", api.StatusPinQueued)
+		g.unpin("old")
+		g.setState(api.PeerDown)
+		g.fillDisk("new")
+		_ = g.collect(partial, "old")
+		g.set("new", notFound(fullAttempts-1))
+		_ = g.collect(partial, "old")
+		now := time.Now()
+		g.set("new", api.PinInfoShort{Status: api.StatusPinning, AttemptCount: fullAttempts, Timestamp: now, Blocks: 1, LastBlockAt: &now})
+		_ = g.collect(partial, "old")
+		g.set("new", notFound(fullAttempts))
+		_ = g.collect(full)
+	})
+}
+
+func TestCustomerKeepsOnlyItsOwnGarbageOnAFullDisk(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		for _, namespace := range []string{"alice", "bob"} {
+			g.addNamespace(namespace)
+			g.acceptIn(namespace, "old of "+namespace, api.StatusPinned)
+		}
+		_ = g.collect(full)
+		g.acceptIn("alice", "slow", api.StatusPinning)
+		g.unpinIn("alice", "old of alice")
+		g.unpinIn("bob", "old of bob")
+		if err := g.collect(deferred); !strings.Contains(err.Error(), "of namespace alice") {
+			g.Errorf("the reason does not name the customer: %v", err)
+		}
+		g.fillDisk("slow")
+		_ = g.collect(partial, "old of alice")
+	})
+}
+
+func (g *guarded) addNamespace(name string) {
+	g.apply(state.PutNamespaceCommand{Name: name, Mode: state.PutCreate}.Encode())
+}
+
+func (g *guarded) acceptIn(namespace, name string, status api.TrackerStatus) {
+	g.set(name, api.PinInfoShort{Status: status, Timestamp: time.Now()})
+	if g.names[cidOf(name)] = name; status == api.StatusPinned {
+		g.whole[name] = true
+	}
+	options := api.PinOptions{Name: name, Mode: api.ModeRecursive, ReplicationFactorMin: 1, ReplicationFactorMax: 1}
+	g.apply(state.ClaimCommand{Cid: cidOf(name).Cid, Pin: &api.Pin{Cid: cidOf(name), PinOptions: options, Allocations: []peer.ID{other()}},
+		Put: []api.Claim{{Namespace: namespace, ID: api.ClaimID{Cid: cidOf(name)}, Options: options}}}.Encode())
+}
+
+func (g *guarded) unpinIn(namespace, name string) {
+	pin, _, _ := g.pinset.Get(cidOf(name).Cid)
+	g.apply(state.ClaimCommand{Cid: pin.Cid.Cid, Expect: pin.Revision, Delete: []state.ClaimRef{{Namespace: namespace}}}.Encode())
+}
+
+// A member that is up and fails to answer may have the root. One that is down yields its pins.
+func TestFullDiskAndSilentMember(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		g.accept("old", api.StatusPinned)
+		_ = g.collect(full)
+		g.accept("new", api.StatusClusterError)
+		g.unpin("old")
+		g.fillDisk(silent)
+		_ = g.collect(partial, "old")
+		g.fillDisk("new")
+		g.setState(api.PeerDown)
+		_ = g.collect(full)
+	})
+}
+
+// Without an embedded node, only this peer's own report shows a full disk, and not one of a node that is down.
+func TestFullExternalNode(t *testing.T) {
+	for _, test := range []struct {
+		report api.PeerReport
+		short  bool
+	}{
+		{api.PeerReport{Peer: self()}, true},
+		{api.PeerReport{Peer: self(), FreeBytes: minFree}, false},
+		{api.PeerReport{Peer: self(), NodeError: "down"}, false},
+		{api.PeerReport{Peer: other()}, false},
+	} {
+		view := func() []api.PeerView { return []api.PeerView{{State: api.PeerUp, Report: test.report}} }
+		if got := NewGuard(GuardDeps{self: self(), View: view}).short(t.Context()); got != test.short {
+			t.Errorf("%+v: short is %t", test.report, got)
+		}
+	}
+}
+
+// A retry counts the local blocks again, which is no progress. (INV-LINKED)
+func TestRetryWithLocalBlocksYields(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		g.accept("old", api.StatusPinned)
+		_ = g.collect(full)
+		g.accept("new", api.StatusPinQueued)
+		g.unpin("old")
+		g.setState(api.PeerDown)
+		g.fillDisk("new")
+		retry := func(blocks uint64, ago time.Duration) {
+			at := time.Now().Add(-ago)
+			g.set("new", api.PinInfoShort{Status: api.StatusPinning, AttemptCount: fullAttempts, Timestamp: at, Blocks: blocks, LastBlockAt: &at})
+		}
+		retry(1, fairAttempt)
+		_ = g.collect(full)
+		retry(1, 0)
+		_ = g.collect(full)
+		g.accept("older", api.StatusPinned)
+		g.unpin("older")
+		retry(2, 0)
+		_ = g.collect(partial, "older")
+	})
+}
