@@ -162,7 +162,7 @@ type PinInfoShort struct {
 	CompletedFor []string `json:"-" codec:",omitempty"`
 	// Recounting reports that Bytes is from an earlier release and may be too high. The peer is measuring it again.
 	Recounting bool `json:"-" codec:",omitempty"`
-	// Limit is the limit that was exceeded, if Reason is ReasonTooLarge. It is 0 from older versions.
+	// Limit is the exceeded limit of ReasonTooLarge, or LimitOfPeer if ReasonDiskFull would apply to an empty disk too. It is 0 from older versions.
 	Limit SizeLimit `json:"-" codec:",omitempty"`
 }
 

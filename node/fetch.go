@@ -66,22 +66,27 @@ func permitOnce(more func(context.Context) error) func(context.Context) error {
 }
 
 // fetchPin implements FetchUpdate, where was is the size of the pin being updated, or Fetch if was is nil.
-// It traverses the pin again if a disk was lost meanwhile.
+// It traverses the pin again if a disk was lost meanwhile, and for a capacityCheck.
 func (n *Node) fetchPin(ctx context.Context, pin api.Pin, was *api.Amount, holders []peer.AddrInfo,
 	progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	writer := new(writescope.Scope)
 	defer writer.End()
 	ctx = writer.In(ctx)
+	capacity := &capacityCheck{passed: pin.Mode.MaxDepth() >= 0 || pin.Cid.Type() != cid.DagProtobuf}
 	for {
 		losses := n.diskLosses()
-		if err := n.fetchOnce(ctx, pin, was, holders, progress, more); err != nil || n.diskLosses() == losses {
+		switch err := n.fetchOnce(ctx, pin, was, holders, progress, more, capacity); {
+		case errors.Is(err, errMayNotFit):
+		case err == nil && capacity.estimating():
+			capacity.passed = true
+		case err != nil || n.diskLosses() == losses:
 			return err
 		}
 	}
 }
 
 func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, holders []peer.AddrInfo,
-	progress func(blocks, bytes uint64), more func(context.Context) error) error {
+	progress func(blocks, bytes uint64), more func(context.Context) error, capacity *capacityCheck) error {
 	c := pin.Cid.Cid
 	w, err := dag.NewWalk(c, pin.Mode.MaxDepth())
 	if err != nil {
@@ -103,17 +108,19 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 	if progress == nil {
 		progress = func(uint64, uint64) {}
 	}
-	f := &fetch{node: n, open: o, walk: w, root: c, mode: pin.Mode, holders: holders, progress: progress, permit: more,
+	f := &fetch{node: n, open: o, walk: w, root: c, mode: pin.Mode, holders: holders, progress: progress, permit: more, capacity: capacity,
 		tokens: n.limiter.NewReservation(n.isBackground(pin)), blockSize: usualBlockSize, recent: n.now().Sub(pin.Timestamp) < receiverAge}
 	defer f.tokens.Close()
 	f.sharded = pin.Sharding.Complete() && n.config.Elsewhere != nil
 	f.visitStored = o.visitFor(ctx, pin)
-	f.gateways = n.gatewaysFor(ctx, o, pin).NewReader(pin.Namespace, pin.Mode.MaxDepth() < 0)
+	f.gateways = n.gatewaysFor(ctx, o, pin).NewReader(pin.Namespace, pin.Mode.MaxDepth() < 0 && !capacity.estimating())
 	if f.sizeLimit, f.maxSize, err = o.sizeLimits(ctx, n.config.PinMost, &pin); err != nil {
 		unprotect(false)
 		return withCause(ctx, err)
 	}
-	if was != nil && f.sizeLimit == 0 { // a size limit needs the full traversal
+	if capacity.estimating() {
+		f.skipLeaves(ctx)
+	} else if was != nil && f.sizeLimit == 0 { // a size limit needs the full traversal
 		release, err := f.useBase(ctx, pin.PinUpdate.Cid, *was)
 		if err != nil {
 			unprotect(false)
@@ -121,10 +128,24 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 		}
 		defer release()
 	}
-	if err = f.run(ctx); err == nil {
-		err = cmp.Or(w.Err(), f.checkMaxSize())
+	err = f.complete(ctx)
+	unprotect(err == nil && !capacity.estimating())
+	if err != nil {
+		return fmt.Errorf("fetch %s: %w", c, withCause(ctx, err))
+	}
+	return nil
+}
+
+// complete runs the fetch, and checks and reports its size.
+func (f *fetch) complete(ctx context.Context) error {
+	err := f.run(ctx)
+	if err == nil {
+		err = cmp.Or(f.walk.Err(), f.checkMaxSize())
 	} else if ctx.Err() != nil {
 		err = f.unlessDenied(withCause(ctx, err))
+	}
+	if err == nil && f.capacity.estimating() {
+		err = f.checkEstimate()
 	}
 	if err == nil {
 		err = f.waitRateLimit(ctx, 0)
@@ -132,11 +153,7 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 	if err == nil && f.base != nil {
 		err = f.base.reportTotal(ctx, f)
 	}
-	unprotect(err == nil)
-	if err != nil {
-		return fmt.Errorf("fetch %s: %w", c, withCause(ctx, err))
-	}
-	return nil
+	return err
 }
 
 // isBackground reports whether a pin is fetched in the rate limiter's background lane: it has low
@@ -199,6 +216,7 @@ type fetch struct {
 	sharded     bool   // see fetchFromShards
 	sizeLimit   uint64 // limit on the pin's bytes if any block must be downloaded; 0: none
 	maxSize     uint64 // the pin's MaxSize, which applies even if all blocks are local; 0: none
+	capacity    *capacityCheck
 	holders     []peer.AddrInfo
 	progress    func(blocks, bytes uint64)
 	permit      func(context.Context) error // Fetch's more callback; nil once it has been called

@@ -157,7 +157,7 @@ func (t *gatewayTransfer) visit(ctx context.Context, c cid.Cid) (bool, error) {
 	} else if local {
 		return true, t.countRepeats(ctx, c)
 	}
-	quota, err := t.requestQuota()
+	quota, err := t.requestQuota(ctx)
 	if err == nil {
 		err = t.waitRateLimit(ctx, 0)
 	}

@@ -328,7 +328,10 @@ func (f *fetch) countRepeats(ctx context.Context, c cid.Cid) error {
 // requestQuota returns how many more blocks may be requested, or too_large if the pin has reached
 // its size limit. Local blocks count too, so that retries download nothing more. A pin that is
 // already complete, such as one just added, never gets here.
-func (f *fetch) requestQuota() (int, error) {
+func (f *fetch) requestQuota(ctx context.Context) (int, error) {
+	if err := f.checkCapacity(ctx); err != nil {
+		return 0, err
+	}
 	if f.sizeLimit == 0 {
 		return fetchWindow, nil
 	}
@@ -358,7 +361,7 @@ func (f *fetch) errMaxSize() error {
 // request requests as many missing blocks as the rate and size limits allow. A block that is
 // already pending under another CID stays missing until it arrives.
 func (f *fetch) request(ctx context.Context, requests *requestGroup) error {
-	quota, err := f.requestQuota()
+	quota, err := f.requestQuota(ctx)
 	if err != nil {
 		return err
 	}

@@ -105,7 +105,7 @@ func (f *fetch) visitPrefetched(ctx context.Context) error {
 	f.prefetched = api.Amount{}
 	err := f.recheck(ctx)
 	if _, size := f.walk.Progress(); err == nil && size > f.sizeLimit { // Prefetch has not counted the blocks that were local
-		_, err = f.requestQuota()
+		_, err = f.requestQuota(ctx)
 	}
 	return err
 }

@@ -301,7 +301,7 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 	if err == nil && !cancelled {
 		f.pinner.add(o)
 	}
-	if err != nil && api.CodeOf(err) == api.CodeNoSpace {
+	if err != nil && api.CodeOf(err) == api.CodeNoSpace && record.LimitOf(err) == 0 {
 		f.workers.pause(diskFullPause) // all other fetches would fail as well
 	}
 	f.workers.end(o.fetch)

@@ -100,7 +100,7 @@ func (r *reconciler) retryTooLarge(limit uint64) error {
 				return err
 			}
 			for _, e := range page {
-				if e.Rec.Code != api.CodeTooLarge {
+				if e.Rec.Code != api.CodeTooLarge && !e.Rec.ExceedsCapacity() {
 					continue
 				}
 				pin, _, err := r.desired(e.Cid)

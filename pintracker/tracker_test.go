@@ -235,6 +235,37 @@ func TestGiveUp(t *testing.T) {
 	})
 }
 
+// A pin that exceeds the peer's capacity pauses no other fetch, and is retried only after a restart.
+func TestPinExceedsCapacity(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		a, b := nthCid(1), nthCid(2)
+		r.node.fetch = func(_ context.Context, pin api.Pin, _ func(uint64, uint64)) error {
+			if pin.Cid.Cid == a {
+				return api.Errorf(api.CodeNoSpace, "use shards").Exceeding(api.LimitOfPeer)
+			}
+			return nil
+		}
+		r.start()
+		r.source.pin(a, api.ModeRecursive, "", self)
+		settle()
+		r.source.pin(b, api.ModeRecursive, "", self)
+		settle()
+		r.want(b, api.StatusPinned)
+		time.Sleep(time.Hour)
+		if info := r.want(a, api.StatusPinError); info.ErrorCode != api.CodeNoSpace || info.Limit != api.LimitOfPeer || info.NextAttempt != nil || r.node.fetches(a) != 1 {
+			t.Errorf("after %d attempts: %+v", r.node.fetches(a), info)
+		}
+		r.stop()
+		r.start()
+		defer r.stop()
+		settle()
+		if n := r.node.fetches(a); n != 2 {
+			t.Errorf("%d attempts after a restart", n)
+		}
+	})
+}
+
 // A once complete pin that lacks a few blocks is not given up for lack of space.
 func TestOnceCompletePinIsNotGivenUp(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {

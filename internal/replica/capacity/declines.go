@@ -90,13 +90,24 @@ func (d *Declines) Run(ctx context.Context) error {
 	for {
 		select {
 		case info := <-d.queue:
-			_ = d.decline(ctx, info) // already logged
+			d.handle(ctx, info)
 		case <-ticker.C:
 			worker.Report(ctx, d.check(ctx))
 		case <-ctx.Done():
 			return nil
 		}
 	}
+}
+
+// handle deals with a pin that has just failed. If it exceeds the peer's capacity, the free space is measured at
+// once, because a shortage may be over by the next check.
+func (d *Declines) handle(ctx context.Context, info api.PinInfo) {
+	if info.ErrorCode == api.CodeNoSpace && info.Limit != 0 {
+		if free, err := d.deps.Free(ctx); err == nil {
+			d.space.needs[info.Cid.Cid] = needAfterRefusal(info, free)
+		}
+	}
+	_ = d.decline(ctx, info) // already logged
 }
 
 // check goes through the pins that do not fit on this peer: it may abandon a partly fetched one,
@@ -166,8 +177,8 @@ func (d *Declines) resend(ctx context.Context, idle []api.PinInfo) {
 // space, records that in the pin's status.
 func (d *Declines) declineAbandoned(ctx context.Context, info api.PinInfo) error {
 	err := d.decline(ctx, info)
-	if noPeerFits(err) && info.ErrorCode == api.CodeNoSpace {
-		reason := fmt.Sprintf("no peer has enough free space for the pin: %v%s", err, retryNote)
+	if noPeerFits(err) && info.ErrorCode == api.CodeNoSpace && info.Limit == 0 { // otherwise its error says more
+		reason := fmt.Sprintf("no peer has enough free space for the pin: %v%s; --shard would spread it over several peers", err, retryNote)
 		if _, failed := d.deps.GiveUp(info.Cid.Cid, reason); failed != nil {
 			d.logger.Warn("cannot record why a pin was abandoned", "cid", info.Cid, "err", failed)
 		}

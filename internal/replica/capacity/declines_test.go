@@ -138,7 +138,7 @@ func (k *disk) run(t *testing.T, d *Declines, minutes int) {
 			}
 		}
 		for len(d.queue) > 0 {
-			_ = d.decline(t.Context(), <-d.queue)
+			d.handle(t.Context(), <-d.queue)
 		}
 		d.check(t.Context())
 	}
@@ -296,4 +296,41 @@ func TestDeclinesAreRepeated(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// A pin that exceeds the peer's capacity keeps its error, and is retried only once the disk has grown.
+func TestPinBeyondCapacity(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &pin{needs: 1200}
+		k, d := newDisk(t, 1000, 0, 0, p)
+		p.status.PinInfoShort = api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace, Limit: api.LimitOfPeer, Error: "use shards", Bytes: 1}
+		if k.run(t, d, 60); k.fetched > 0 || p.status.Error != "use shards" || len(k.told) == 0 {
+			t.Errorf("%d bytes were fetched, and the leader was told %d times: %+v", k.fetched, len(k.told), p.status)
+		}
+		k.size = 2000
+		if k.run(t, d, 3); !k.pinned()[0] {
+			t.Errorf("on a larger disk: %+v", p.status)
+		}
+	})
+}
+
+// A pin that was refused while another program's file took the space is retried when that file is gone.
+func TestPinRefusedDuringPassingShortage(t *testing.T) {
+	for name, minutes := range map[string]int{"before the first check": 0, "later": 10} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := &pin{needs: 950}
+				k, d := newDisk(t, 1000, 100, 0, p)
+				p.status.PinInfoShort = api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace, Limit: api.LimitOfPeer, Bytes: 1}
+				if minutes == 0 { // otherwise the queue was full
+					d.handle(t.Context(), p.status)
+				}
+				k.run(t, d, minutes)
+				k.other = 0
+				if k.run(t, d, 3); !k.pinned()[0] {
+					t.Errorf("with the space back: %+v", p.status)
+				}
+			})
+		})
+	}
 }

@@ -41,6 +41,12 @@ type need struct {
 	sized bool // based on the size that a holder reported
 }
 
+// needAfterRefusal returns the need of a pin that exceeded the peer's capacity while free bytes were left. Another
+// program's file may have been the cause, and an attempt fetches no leaves, so a hundredth more is worth one.
+func needAfterRefusal(info api.PinInfo, free uint64) need {
+	return need{free + free/100 + info.Bytes + 1, true}
+}
+
 // observe records the free space and whether partial pins are waiting for more.
 func (r *spaceManager) observe(free uint64, waiting bool) {
 	if waiting {
@@ -120,6 +126,9 @@ func (r *spaceManager) retryAbandoned(ctx context.Context, idle []api.PinInfo, f
 		if err := r.retry(info.Cid.Cid, bytes); err != nil {
 			return err
 		}
+		if info.Limit != 0 { // the next refusal sets it
+			delete(r.needs, info.Cid.Cid)
+		}
 	}
 	// A pin may need less than its size if it shares blocks with others. So retry the smallest whenever
 	// the free space has grown by a quarter.
@@ -144,7 +153,10 @@ func (r *spaceManager) retry(c cid.Cid, bytes uint64) error {
 // more than this peer had fetched. Holders are queried once, when the pin might fit.
 func (r *spaceManager) needOf(ctx context.Context, info api.PinInfo, free uint64) uint64 {
 	known, queried := r.needs[info.Cid.Cid]
-	if !queried && info.Bytes < free {
+	if !queried && info.Limit != 0 { // it exceeds the peer's capacity, which has to grow first
+		known = needAfterRefusal(info, free)
+		r.needs[info.Cid.Cid] = known
+	} else if !queried && info.Bytes < free {
 		if size := r.deps.Size(ctx, info.Cid); size > 0 {
 			known = need{(&allocator.Request{Bytes: size}).Room(), true}
 		}

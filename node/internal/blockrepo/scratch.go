@@ -5,7 +5,7 @@ package blockrepo
 func (s *Space) ScratchFree() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	disk, err := s.measureDisk(s.dir)
+	disk, err := s.measureDisk(s.dir, "repository")
 	if err != nil {
 		return 0
 	}

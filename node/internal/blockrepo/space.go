@@ -101,7 +101,7 @@ func (s *Space) measure(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	database, err := s.measureDisk(s.layout.Database)
+	database, err := s.measureDisk(s.layout.Database, "database")
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ type diskSpace struct {
 // disks will move there.
 func (s *Space) measureBlocks() (sum diskSpace, _ error) {
 	if s.packDisks == nil {
-		return s.measureDisk(s.layout.Blocks)
+		return s.measureDisk(s.layout.Blocks, "blocks")
 	}
 	disks, retiring := s.packDisks()
 	for _, disk := range disks {
@@ -162,7 +162,8 @@ func (s *Space) measureBlocks() (sum diskSpace, _ error) {
 // keepFree returns how many bytes of a disk of the given size new blocks may not use.
 func (s *Space) keepFree(total uint64) uint64 { return cmp.Or(s.reserve, reserve.Headroom(total)) }
 
-func (s *Space) measureDisk(dir string) (diskSpace, error) {
+// measureDisk names the disk by its role and not by a path, because customers see the errors.
+func (s *Space) measureDisk(dir, role string) (diskSpace, error) {
 	free, total, err := s.diskUsage(dir)
 	if err != nil {
 		return diskSpace{}, err
@@ -173,9 +174,9 @@ func (s *Space) measureDisk(dir string) (diskSpace, error) {
 		keepFree += s.aside(dir) // repairs and cleanup may still use the bytes set aside
 	}
 	out.available = free - min(free, keepFree)
-	out.limit = "above the " + humanize.IBytes(keepFree) + " of the disk that must stay free; free some space on the disk of " + dir
+	out.limit = "above the " + humanize.IBytes(keepFree) + " of the disk that must stay free; free some space on the disk of the IPFS " + role
 	if s.outOfInodes(dir) {
-		out.available, out.limit = 0, "on a disk that is out of inodes; remove some files from the disk of "+dir
+		out.available, out.limit = 0, "on a disk that is out of inodes; remove some files from the disk of the IPFS "+role
 	}
 	return out, nil
 }
@@ -235,7 +236,7 @@ func (s *Space) admit(ctx context.Context, d writeSize, repair bool) (written fu
 				"see 'cluster-ctl disks ls'", humanize.IBytes(d.blocks))
 		}
 		twice := ""
-		if d.disk > d.blocks {
+		if humanize.IBytes(d.disk) != humanize.IBytes(d.blocks) {
 			twice = fmt.Sprintf(", which need %s because blocks below %s may be written twice",
 				humanize.IBytes(d.disk), humanize.IBytes(largeBlockSize))
 		}
@@ -243,8 +244,8 @@ func (s *Space) admit(ctx context.Context, d writeSize, repair bool) (written fu
 			return nil, api.Errorf(api.CodeNoSpace, "no space for %s of blocks%s: %s are left %s (see 'cluster-ctl disks ls')",
 				humanize.IBytes(d.blocks), twice, humanize.IBytes(free), limit)
 		}
-		return nil, api.Errorf(api.CodeNoSpace, "no space for %s of blocks in %s%s: %s are left %s",
-			humanize.IBytes(d.blocks), s.dir, twice, humanize.IBytes(free), limit)
+		return nil, api.Errorf(api.CodeNoSpace, "no space for %s of blocks%s: %s are left %s",
+			humanize.IBytes(d.blocks), twice, humanize.IBytes(free), limit)
 	}
 	s.free -= min(s.free, d.disk)
 	s.repairFree -= min(s.repairFree, d.disk)

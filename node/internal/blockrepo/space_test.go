@@ -31,7 +31,7 @@ func TestSpaceForWhatIsWritten(t *testing.T) {
 		full         string
 	}{
 		{name: "large ones fill it", large: 20},
-		{name: "too many large ones", large: 21, full: "no space for 1.3 MiB of blocks in"},
+		{name: "too many large ones", large: 21, full: "no space for 1.3 MiB of blocks: "},
 		{name: "small ones take half of it", small: 20},
 		{name: "too many small ones", small: 21, full: "which need 1.3 MiB because blocks below 64 KiB may be written twice"},
 		{name: "both", small: 10, large: 10},
@@ -123,7 +123,7 @@ func TestDatabaseOnAnotherDisk(t *testing.T) {
 		if free, err := s.Free(t.Context()); err != nil || free != want {
 			t.Errorf("%d bytes are free, %v; want %d", free, err, want)
 		}
-		if _, err := s.admit(t.Context(), writeSize{blocks: 1, disk: 1}, false); want == 0 && (err == nil || !strings.Contains(err.Error(), "/small")) {
+		if _, err := s.admit(t.Context(), writeSize{blocks: 1, disk: 1}, false); want == 0 && (err == nil || !strings.Contains(err.Error(), "disk of the IPFS database")) {
 			t.Errorf("a write to a full disk: %v", err)
 		}
 	}
@@ -141,7 +141,7 @@ func TestNoSpaceOnSeveralDisks(t *testing.T) {
 		s.Enforce()
 		_, err := s.admit(t.Context(), writeSize{blocks: 1, disk: 1}, test.repair)
 		if api.CodeOf(err) != api.CodeNoSpace || strings.Count(err.Error(), "cluster-ctl disks ls") != 1 ||
-			strings.Contains(err.Error(), s.dir) != (test.database < test.packs) {
+			strings.Contains(err.Error(), "/") || strings.Contains(err.Error(), "database") != (test.database < test.packs) {
 			t.Errorf("%+v: %v", test, err)
 		}
 	}

@@ -159,8 +159,8 @@ func (p *Policy) queued(rec Record, pin api.Pin, now int64) Record {
 	return rec
 }
 
-// limitOf returns the first size limit that an error in err's chain names, or 0.
-func limitOf(err error) api.SizeLimit {
+// LimitOf returns the first size limit that an error in err's chain names, or 0.
+func LimitOf(err error) api.SizeLimit {
 	for e := (*api.Error)(nil); errors.As(err, &e); err = e.Err {
 		if e.Limit != 0 {
 			return e.Limit
@@ -175,7 +175,7 @@ func limitOf(err error) api.SizeLimit {
 func (p *Policy) Failed(rec Record, status api.TrackerStatus, err error, now int64) Record {
 	rec.Status, rec.Since = status, now
 	rec.Attempts++
-	rec.Code, rec.ErrText, rec.Limit = api.CodeOf(err), err.Error(), limitOf(err)
+	rec.Code, rec.ErrText, rec.Limit = api.CodeOf(err), err.Error(), LimitOf(err)
 	rec.Class = Retry
 	if status == api.StatusUnpinError {
 		rec.Class = Unpin
@@ -183,7 +183,7 @@ func (p *Policy) Failed(rec Record, status api.TrackerStatus, err error, now int
 	if rec.Class == Retry || !rec.Rejected() {
 		rec.Reason = api.ReasonOf(err)
 	}
-	if rec.Class == Retry && rec.Code == api.CodeTooLarge { // a retry would fetch the same data and fail again
+	if rec.Class == Retry && (rec.Code == api.CodeTooLarge || rec.ExceedsCapacity()) { // a retry would fetch the same data and fail again
 		rec.Class, rec.Due, rec.rank = Idle, 0, rec.rank.aged()
 		if rec.Loss != "" { // report it as incomplete: it was complete here, and this may be the only replica
 			rec.Reason = api.ReasonIncomplete

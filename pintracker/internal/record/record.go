@@ -123,6 +123,9 @@ func (r *Record) Rejected() bool {
 	return r.Loss == "" && (r.Reason == api.ReasonTooLarge || r.Reason.NoCapacity())
 }
 
+// ExceedsCapacity reports whether the pin failed because it would not fit even if the peer stored nothing else.
+func (r *Record) ExceedsCapacity() bool { return r.Code == api.CodeNoSpace && r.Limit != 0 }
+
 // NeedsRecount reports whether a namespace may be charged a size that counts a block more than once. That
 // takes at least a root and two links.
 func (r *Record) NeedsRecount() bool {
@@ -161,7 +164,7 @@ func (r *Record) Info(c api.Cid, self peer.ID) api.PinInfo {
 	if r.Status == api.StatusPinQueued && r.Kinds()[KindLost] && r.Reason == api.ReasonIncomplete {
 		info.Blocks = 0 // the count is from before the loss, and other peers compare it with their partial copies
 	}
-	if r.Code == api.CodeTooLarge {
+	if r.Code == api.CodeTooLarge || r.ExceedsCapacity() {
 		info.Limit = r.Limit
 	}
 	if r.LastBlock != 0 {
