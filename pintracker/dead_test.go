@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -147,4 +148,43 @@ func TestRestartKeepsPlaces(t *testing.T) {
 			t.Fatalf("%d of %d live pins are pinned 20 s after a restart; all pins: %v", n, live, r.tracker.Counts())
 		}
 	})
+}
+
+// A repair that lacked space, or has some blocks, is retried on time beside thousands of absent CIDs.
+func TestRepairPassesAbsentContent(t *testing.T) {
+	for name, failure := range map[string]struct {
+		code   api.Code
+		blocks uint64
+	}{"no space": {api.CodeNoSpace, 0}, "some blocks": {api.CodeUnavailable, 3}} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, r *rig) {
+				const absent = 2000
+				r.fs, r.source.keep = vfs.NewMem(), 2*absent
+				r.node.small = func(api.Pin) bool { return true }
+				var attempts atomic.Int32
+				r.node.fetch = func(ctx context.Context, pin api.Pin, progress func(blocks, bytes uint64)) error {
+					if pin.Name != "repair" {
+						return silent(ctx, pin, progress)
+					}
+					if attempts.Add(1) > 1 {
+						return nil
+					}
+					progress(failure.blocks, failure.blocks)
+					return api.Errorf(failure.code, "not now")
+				}
+				for i := range absent {
+					r.source.pin(nthCid(i), api.ModeRecursive, "absent", self)
+				}
+				failOnce(t, r)
+				r.start()
+				defer r.stop()
+				time.Sleep(15 * time.Second)
+				r.source.pin(nthCid(absent), api.ModeRecursive, "repair", self)
+				time.Sleep(diskFullPause + 15*time.Second)
+				if got := r.status(nthCid(absent)); got.Status != api.StatusPinned {
+					t.Errorf("after %d attempts the repair is %s", attempts.Load(), got.Status)
+				}
+			})
+		})
+	}
 }

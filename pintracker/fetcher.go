@@ -325,6 +325,6 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 				rec.Reason = api.ReasonIncomplete
 			}
 		}
-		return rec
+		return f.reconciler.policy.InRetryLane(rec, o.pin)
 	})
 }

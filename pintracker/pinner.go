@@ -112,7 +112,7 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 		case ctx.Err() != nil, outage:
 			return aborted(ctx, rec, now)
 		default:
-			return p.reconciler.policy.Failed(rec, api.StatusPinError, err, now)
+			return p.reconciler.policy.InRetryLane(p.reconciler.policy.Failed(rec, api.StatusPinError, err, now), o.pin)
 		}
 	})
 	if err != nil {

@@ -42,3 +42,17 @@ func (r *Record) Queue() (Class, uint8) {
 
 // HasLanes reports whether the queue of a class has lanes other than 0.
 func (c Class) HasLanes() bool { return c != Idle && c != Unpin && c != High }
+
+// InRetryLane returns the record in its lane. The retry of a pin that has blocks here, had them, or only lacked space waits in a
+// second lane of its namespace, so that a repair is not retried behind thousands of CIDs that nobody has.
+func (p *Policy) InRetryLane(rec Record, pin api.Pin) Record {
+	if p.NamespaceLanes == nil || !p.NamespaceLanes() {
+		return rec
+	}
+	rec.Lane, rec.KeepsLane = p.lane(pin, rec.Claims.Shared), p.keepsLane(pin)
+	if rec.Class == Retry && (rec.Blocks > 0 || rec.Loss != "" || rec.Code == api.CodeNoSpace) {
+		_, lane := rec.Queue()
+		rec.Lane, rec.KeepsLane = lane^(Lanes/2), true
+	}
+	return rec
+}

@@ -78,6 +78,7 @@ func (p *Policy) Converge(rec Record, known bool, pin api.Pin, wanted bool, now 
 	rec = fixClockSkew(rec, now)
 	if part := partOf(pin, p.Self); rec.Revision != pin.Revision || rec.Part != part { // records of earlier releases lack Part, so compare it even at the same revision
 		rec.setPin(pin, part, p.lane(pin, rec.Claims.Shared), p.keepsLane(pin))
+		rec = p.InRetryLane(rec, pin)
 		_, before := old.Queue()
 		if _, lane := rec.Queue(); lane != before {
 			rec.Due = max(rec.Due, now) // a queue never rereads positions behind its cursor
