@@ -14,8 +14,8 @@ import (
 )
 
 // orphanScanner finds cluster pins in the node that have no record and so would never be unpinned.
-// They appear when a peer loses its status store or takes over another peer's repository. Each
-// repository is scanned once.
+// They appear when a peer loses its status store or takes over another peer's repository, or an
+// older copy of its own. Nothing marks the last case, so it scans after every start.
 type orphanScanner struct {
 	reconciler *reconciler
 	node       Strays
@@ -26,15 +26,6 @@ type orphanScanner struct {
 func (s *orphanScanner) run(ctx context.Context) error {
 	if s.node == nil {
 		return nil
-	}
-	records := s.reconciler.store
-	repository, err := records.Meta(store.MetaRepoID)
-	if err != nil {
-		return err
-	}
-	scanned, err := records.Meta(store.MetaOrphanScan)
-	if err != nil || scanned == repository {
-		return err
 	}
 	// On a new peer with an empty pinset, every pin would look like an orphan.
 	for err := s.current(ctx); err != nil; err = s.current(ctx) {
@@ -60,7 +51,7 @@ func (s *orphanScanner) run(ctx context.Context) error {
 				"those not in the pinset become user pins, listed by 'cluster-ctl ipfs pins'", "pins", found)
 		}
 		worker.Report(ctx, nil)
-		return records.SetMeta(store.MetaOrphanScan, repository, true)
+		return nil
 	}
 }
 

@@ -20,6 +20,7 @@ func TestOrphanPins(t *testing.T) {
 	for name, lose := range map[string]func(*rig){
 		"the records are lost":       func(r *rig) { r.fs = vfs.NewCrashableMem() },
 		"the repository was another": func(r *rig) { r.node.repoID = "a dead peer's" },
+		"the repository is older":    func(*rig) {},
 	} {
 		bubble(t, func(t *testing.T, r *rig) {
 			var released, current atomic.Bool

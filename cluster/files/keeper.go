@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/mfstrees"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -52,10 +53,12 @@ type Config struct {
 	Self peer.ID
 	Name string // the peer's name
 	Off  bool   // disables replication and unpins existing roots
+	// History is set by the daemon. Without it, the Keeper does not notice that the node's store has gone back in time.
+	History *mfstrees.History
 }
 
-// Keeper keeps the current MFS root of this peer's node pinned in the cluster. It has no persistent
-// state: it reconciles the root with the pinset, so a crash or a leader change only delays it.
+// Keeper keeps the current MFS root of this peer's node pinned in the cluster. It reconciles
+// the root with the pinset, so a crash or a leader change only delays it.
 type Keeper struct {
 	cfg     Config
 	node    Node
@@ -69,6 +72,9 @@ type Keeper struct {
 
 // New returns a Keeper. Call Run to start it.
 func New(cfg Config, node Node, cluster Cluster, logger *slog.Logger) *Keeper {
+	if cfg.History == nil {
+		cfg.History = &mfstrees.History{}
+	}
 	return &Keeper{cfg: cfg, node: node, cluster: cluster, logger: logger, busy: make(chan struct{}, 1), warned: map[cid.Cid]bool{}}
 }
 
@@ -80,7 +86,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 			k.logger.Info("the current MFS root is not pinned in the cluster yet; will retry", "err", err)
 		}
 		wait = min(2*wait, maxRecheck)
-		if !waiting && err == nil {
+		if !waiting && err == nil && len(k.cfg.History.Forgotten()) == 0 { // an alert ends soon after the unpin
 			wait = idleRecheck
 		}
 		select {
@@ -130,6 +136,9 @@ func (k *Keeper) reconcile(ctx context.Context, spare int) (waiting bool, err er
 		}
 	}
 	pins, err := k.pins(ctx, repo, root)
+	if err == nil {
+		pins, err = k.known(ctx, repo, root, pins)
+	}
 	if err != nil {
 		return false, err
 	}
@@ -160,6 +169,7 @@ func (k *Keeper) reconcile(ctx context.Context, spare int) (waiting bool, err er
 // repositories are left alone: if a repository was lost, they are the only copy of its files.
 func (k *Keeper) pins(ctx context.Context, repo string, root cid.Cid) ([]api.Pin, error) {
 	var pins []api.Pin
+	var newer []api.Cid
 	for pin, err := range k.cluster.Allocations(ctx, api.PinFilter{Meta: map[string]string{api.MetaFilesOf: k.cfg.Self.String()}}) {
 		switch {
 		case err != nil:
@@ -167,6 +177,8 @@ func (k *Keeper) pins(ctx context.Context, repo string, root cid.Cid) ([]api.Pin
 		case !pin.IsFiles(): // a user's pin with similar metadata
 		case pin.Metadata[api.MetaFilesIn] == repo:
 			pins = append(pins, pin)
+		case pin.Cid.Cid != root && pin.Metadata[api.MetaFilesIn] == repo+forgottenSuffix:
+			newer = append(newer, pin.Cid)
 		case pin.Cid.Cid != root && !k.warned[pin.Cid.Cid]:
 			k.warned[pin.Cid.Cid] = true
 			k.logger.Warn("the cluster still pins the MFS of an earlier IPFS repository of this peer; restore it or unpin it manually",
@@ -174,6 +186,7 @@ func (k *Keeper) pins(ctx context.Context, repo string, root cid.Cid) ([]api.Pin
 				"remove", "cluster-ctl pin rm "+pin.Cid.String())
 		}
 	}
+	k.cfg.History.SetForgotten(newer)
 	slices.SortFunc(pins, func(a, b api.Pin) int {
 		// Timestamp first: reallocation changes the revision.
 		return cmp.Or(a.Timestamp.Compare(b.Timestamp), cmp.Compare(a.Revision, b.Revision))

@@ -40,6 +40,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/divergence"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/mfstrees"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/capacity"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/confirm"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/gc"
@@ -123,6 +124,7 @@ type Daemon struct {
 	checker       *divergence.Checker
 	files         *files.Keeper
 	gc            gc.Coordinator
+	mfsHistory    mfstrees.History
 	localNode     nodeseam.Local // empty unless the node is embedded
 	schedule      *schedule.Scheduler
 	alerts        *alertlog.History

@@ -41,7 +41,8 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 	if d.node, err = d.seams.Node(func(ctx context.Context, keep func(api.Pin) bool) error { return d.gc.Roots()(ctx, keep) }); err != nil {
 		return err
 	}
-	d.alertSources = append(d.alertSources, d.node.Conditions)
+	d.mfsHistory.List = d.localNode.Trees
+	d.alertSources = append(d.alertSources, d.node.Conditions, d.mfsHistory.Conditions)
 	if err := d.openRescue(); err != nil {
 		return err
 	}
@@ -153,7 +154,7 @@ func (d *Daemon) startPinsetUsers(g *worker.Group) {
 	d.startOverview(g)
 	d.updates = replace.Open(updatesFile, d.cluster, d.loggerFor("replacing"))
 	g.Go(worker.Essential("pin-updates", d.updates.Run))
-	mfs := files.Config{Self: d.ID(), Name: d.opts.Config.PeerName, Off: !d.opts.Config.IPFSKeepFiles}
+	mfs := files.Config{Self: d.ID(), Name: d.opts.Config.PeerName, Off: !d.opts.Config.IPFSKeepFiles, History: &d.mfsHistory}
 	d.files = files.New(mfs, d.node, d.cluster, d.loggerFor("files"))
 	g.Go(worker.Essential("files", d.files.Run).After(d.node.Ready()))
 	g.Go(worker.Essential("sites", d.follows.Sites().Run))

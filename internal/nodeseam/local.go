@@ -6,6 +6,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/mfstrees"
 )
 
 // Local is what an embedded node offers to the rest of its peer beyond its exported methods.
@@ -15,5 +16,6 @@ type Local struct {
 	// KeepOnArrival is a gc.Watch. It may be called only from Config.Wanted.
 	KeepOnArrival func(ctx context.Context, block cid.Cid, pin api.Pin) error
 	// Kept says that GC keeps blocks which can become garbage without an unpin, so that a full disk is collected again.
-	Kept func()
+	Kept  func()
+	Trees mfstrees.List
 }

@@ -18,7 +18,7 @@ var common = []string{"internal/operation", "internal/shard/defaultcode", "inter
 	"internal/storage/writescope", "internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/replica/statusquery",
 	"internal/pinset/layout", "internal/observe/alerts", "internal/version/oldtext", "internal/storage/packloss",
 	"internal/optional", "internal/sickness", "internal/pinset/managed",
-	"internal/pinset/filename", "internal/storage/writeowner",
+	"internal/pinset/filename", "internal/storage/writeowner", "internal/pinset/mfstrees",
 	"internal/content/sourcegateway", "internal/parse/retryafter",
 	"internal/replica/factors", "internal/replica/spread", "internal/replica/pacing", "internal/util/walltime",
 }
@@ -57,6 +57,7 @@ var layers = []layer{
 	{pkg: "state", may: storage, why: "the pinset is pure"},
 	{pkg: "internal/replica/copies", why: "the summary is pure"},
 	{pkg: "internal/replica/statusquery", why: whySupport},
+	{pkg: "internal/pinset/mfstrees", why: whySupport},
 	{pkg: "internal/pinset/promise", why: "the derivation is pure"},
 	{pkg: "internal/pinset/transition", may: []string{"state"}, why: "the decision is pure"},
 	{pkg: "internal/pinset/layout", why: whySupport},

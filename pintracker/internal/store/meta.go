@@ -15,7 +15,6 @@ const (
 	MetaRepoID     MetaKey = "mrepository"
 	MetaLossSearch MetaKey = "mloss"
 	MetaScrub      MetaKey = "mwalk"
-	MetaOrphanScan MetaKey = "mstrays" // ID of the repository that was scanned for orphan pins
 )
 
 // Meta returns a metadata value, or "" if it is not set.

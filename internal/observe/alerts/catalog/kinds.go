@@ -103,7 +103,7 @@ var kinds = []Kind{
 		Meaning: "The node has reached no other member's node for 30 s, or shares its ID with one.",
 		Remedy:  "Open the IPFS swarm port (ipfs.swarm, 4001) between the machines; check ipfs.announce, the node's address filters and the clock."},
 	{Name: "damage", Summary: "PEER has corrupt blocks",
-		Meaning: "Corrupt blocks are being refetched. With the subject `mfs`, MFS and GC wait for its root block. With `database`, the block database was rebuilt, " +
+		Meaning: "Corrupt blocks are being refetched. With the subject `mfs`, MFS and GC wait for its root block. With `mfs-history`, the peer's MFS is older than a tree that the cluster has. With `database`, the block database was rebuilt, " +
 			"or is [older than the packs](recovery.md#the-block-database-is-empty-or-old).",
 		Remedy: "Check the machine's disk and memory, and replace the disk or the peer if this continues."},
 	{Name: "read", Summary: "PEER cannot read its disk",
