@@ -1675,6 +1675,7 @@ paths:
                     parameters:
                       - cid
                       - size
+                      - verify
                       - name
                       - mode
                       - max-depth
@@ -9269,6 +9270,11 @@ paths:
           name: size
           schema:
             type: string
+        - description: instead, have the holders of the caller's pin `cid` hash their copies
+          in: query
+          name: verify
+          schema:
+            type: boolean
         - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
           in: query
           name: namespace
@@ -15060,6 +15066,9 @@ components:
       type: object
     SyncCheck:
       properties:
+        damaged:
+          description: 'answers SyncPin.Verify: no holder has shown an intact copy'
+          type: boolean
         same_options:
           description: the newest version already has the pin options of the request
           type: boolean

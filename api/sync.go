@@ -20,6 +20,8 @@ type SyncCheck struct {
 
 	// Warning names the requested options that the given version would not get.
 	Warning string `json:"warning,omitempty"`
+	// Damaged answers SyncPin.Verify: no holder has shown an intact copy.
+	Damaged bool `json:"damaged,omitempty"`
 }
 
 // SyncPin describes the pin of a new version or part.
@@ -28,6 +30,8 @@ type SyncPin struct {
 	Options  PinOptions
 	ExpireIn time.Duration // as in AddParams
 	Part     bool
+	// Verify makes a check do nothing but have the holders of the given pin hash their copies. Release 0.5 lacks it.
+	Verify bool
 }
 
 // SyncRetention selects the versions of a name that are to go.

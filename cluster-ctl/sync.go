@@ -63,6 +63,7 @@ func flagsNamed(flags []cli.Flag, names ...string) []cli.Flag {
 
 func (p *program) syncOptions(c *cli.Context) (o dirsync.Options, err error) {
 	o = dirsync.Options{Hidden: c.Bool("hidden"), Keep: c.Int("keep"), Force: c.Bool("force"), Publish: c.String("publish"), DryRun: c.Bool("dry-run")}
+	o.Verify = c.Bool("wait") || c.IsSet("wait-timeout")
 	given, err := oneArg(c, "directory or file")
 	switch {
 	case c.NArg() == 2 && strings.Contains(c.Args().Get(1), "://"):
@@ -143,7 +144,7 @@ func (p *program) sync(c *cli.Context) error {
 	if errors.Is(err, dirsync.ErrWouldFail) {
 		return both(err, show.One(&p.Screen, result, text))
 	}
-	if err := printResult(&p.Screen, result, err, text); err != nil || options.DryRun || !c.Bool("wait") && !c.IsSet("wait-timeout") {
+	if err := printResult(&p.Screen, result, err, text); err != nil || options.DryRun || !options.Verify {
 		return err
 	}
 	added := addRun{program: p, last: api.AddedOutput{Cid: result.Cid}}

@@ -22,6 +22,7 @@ func (d *Daemon) syncOperations() []operation.Binding {
 	service := versions.Service{Cluster: d.cluster, Pinset: d.state, Wall: d.now, Adder: func(options api.PinOptions, pin versions.PinFunc) versions.Adder {
 		return measuredAdder{d.newAdder(syncCluster{d.cluster, options, pin}), d.metrics}
 	}}
+	service.Verify = d.reusePeers().Verify
 	return append(service.Bindings(), ops.SyncLinks.Bind(func(ctx context.Context, r ops.SyncLinksRequest) iter.Seq2[api.BlockLinks, error] {
 		return reader().Links(ctx, r.Root, strings.Fields(string(r.Positions)))
 	}))

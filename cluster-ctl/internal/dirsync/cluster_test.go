@@ -44,16 +44,25 @@ func eventually(t *testing.T, what string, done func() bool) {
 }
 
 // startCluster runs three peers on free ports, and returns the REST address of one.
-func startCluster(t *testing.T) string {
+func startCluster(t *testing.T) string { return startPeers(t, 3, t.TempDir()) }
+
+// newLoneUser returns a user of a cluster with one peer, whose data is below dir.
+func newLoneUser(t *testing.T, dir string) *user {
+	u := newUser(t, startPeers(t, 1, dir), "")
+	u.Params.ReplicationFactorMin, u.Params.ReplicationFactorMax = 1, 1
+	return u
+}
+
+func startPeers(t *testing.T, count int, dir string) string {
 	for attempt := 0; ; attempt++ {
-		cluster := must(dev.New(dev.Options{Peers: 3, Dir: t.TempDir(), Shift: 12000 + 100*((os.Getpid()+7*attempt)%80),
+		cluster := must(dev.New(dev.Options{Peers: count, Dir: must(os.MkdirTemp(dir, ""))(t), Shift: 12000 + 100*((os.Getpid()+7*attempt)%80),
 			Environment: func(string) (string, bool) { return "", false }}))(t)
 		ready, done := make(chan []dev.Peer, 1), make(chan error, 1)
 		go func() { done <- cluster.Run(t.Context(), func(peers []dev.Peer) { ready <- peers }) }()
 		select {
 		case peers := <-ready:
 			t.Cleanup(func() { check(t, <-done) })
-			return peers[1].REST
+			return peers[count/2].REST
 		case err := <-done:
 			if attempt == 5 {
 				t.Fatal(err)

@@ -22,6 +22,8 @@ const (
 	comparedVersions = 3
 	// reportWait is how long one comparison waits for holders, which report a pin only after its upload has returned.
 	reportWait = 5 * time.Second
+	// verifyRetries is how often a step is repeated before it goes on without holders that do not answer.
+	verifyRetries = 2
 )
 
 // compare marks the blocks that the caller's complete pins have, and returns the pin whose holders the new version should get.
@@ -51,14 +53,50 @@ func (r *run) compare(ctx context.Context, pins []api.SyncVersion) (base api.Cid
 			continue
 		}
 		r.compared = append(r.compared, pin.Cid)
+		before := r.tree.countPresent()
 		switch err := r.descend(ctx, pin, &visited); {
 		case api.CodeOf(err) == api.CodeGone, errors.Is(err, api.ErrNotFound) && r.failures > 1: // at first, an older peer is as likely
 			r.warn(fmt.Sprintf("cannot reuse all blocks of %s: %v", pin.Cid, err))
 		case err != nil:
 			return base, err
 		}
+		if r.tree.countPresent() > before {
+			if err := r.verify(ctx, pin.Cid); err != nil {
+				return base, err
+			}
+		}
+		if r.distrusted[pin.Cid] {
+			return r.compare(ctx, pins)
+		}
 	}
 	return base, nil
+}
+
+// verify distrusts a pin of which no holder has an intact copy, if Options.Verify asks for that.
+func (r *run) verify(ctx context.Context, c api.Cid) error {
+	if !r.Verify || r.DryRun || r.verified[c] {
+		return nil
+	}
+	pin := r.pin()
+	pin.Verify = true
+	check, err := r.cluster.SyncCheck(ctx, pin, c, 0)
+	switch code := api.CodeOf(err); {
+	case ctx.Err() != nil:
+	case code == api.CodeUnsupported:
+		r.warn("the peer runs an earlier release, so the reused blocks were not verified")
+		return nil
+	case errors.Is(err, context.DeadlineExceeded), code == api.CodeUnknownOutcome: // a proxy's 504
+		r.warn(fmt.Sprintf("the reused blocks of %s were not verified in time; raise --timeout, or the read timeout of the proxy", c))
+		err = nil
+	case code == api.CodeUnavailable && r.failures >= verifyRetries:
+		r.warn(fmt.Sprintf("the reused blocks of %s were not verified: %v", c, err))
+		err = nil
+	}
+	if r.verified[c] = err == nil; check.Damaged {
+		r.distrusted[c] = true
+		r.warn(fmt.Sprintf("%s has no intact copy, so its blocks are sent again", c))
+	}
+	return err
 }
 
 // hasCopy reports whether a pin has a complete copy. While a holder has it queued or is fetching it, it waits until the deadline.

@@ -43,6 +43,7 @@ type Options struct {
 	Force     bool          // retire protected versions too, and accept a tree that looks incomplete as a successor
 	Publish   string        // an owned name, or ""
 	DryRun    bool
+	Verify    bool           // reuse the blocks of a pin only after its holders have hashed them
 	PartBytes uint64         // size of the first parts; 0 means 8 MiB
 	Progress  func(Progress) // never called concurrently; may be nil
 	Retrying  func(error)    // called when a step first fails and will be repeated; may be nil
@@ -104,6 +105,7 @@ type run struct {
 	hasParts     bool
 	compared     []api.Cid        // the pins whose blocks were taken to be present
 	distrusted   map[api.Cid]bool // those of them that may have lost a block
+	verified     map[api.Cid]bool // those that need no further verification
 }
 
 // Run makes the files at o.Path the newest version of their name. After an error, the older versions are still
@@ -116,7 +118,8 @@ func Run(ctx context.Context, cluster Cluster, o Options) (Result, error) {
 	if o.PartBytes = cmp.Or(o.PartBytes, defaultPartBytes); o.Progress == nil {
 		o.Progress = func(Progress) {}
 	}
-	r := &run{Options: o, cluster: cluster, distrusted: map[api.Cid]bool{}, result: Result{Name: o.Params.Name, DryRun: o.DryRun, Retired: []api.Cid{}}}
+	r := &run{Options: o, cluster: cluster, distrusted: map[api.Cid]bool{}, verified: map[api.Cid]bool{},
+		result: Result{Name: o.Params.Name, DryRun: o.DryRun, Retired: []api.Cid{}}}
 	if err := r.begin(ctx); err != nil {
 		return r.result, err
 	}

@@ -122,6 +122,15 @@ func (t *tree) missing() (out []*block) {
 	return out
 }
 
+func (t *tree) countPresent() (n int) {
+	for i := range t.blocks {
+		if t.blocks[i].present {
+			n++
+		}
+	}
+	return n
+}
+
 func sizeOf(blocks []*block) (bytes uint64) {
 	for _, b := range blocks {
 		bytes += uint64(b.size)

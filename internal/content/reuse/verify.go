@@ -40,6 +40,9 @@ type Existing struct {
 	Layout    string    // the shards that it has written, if any
 	Failed    []peer.ID // those to which it could not; they are not asked
 	Wanted    int       // copies
+	// NoSource says that no add has stored the blocks, so without an intact copy there is no repair to wait for.
+	// Verify then returns 0 only if a holder has reported damage, and otherwise fails as unavailable.
+	NoSource bool
 }
 
 // Verify has the holders of a pin, or of its shards, hash their blocks, and returns the number of intact copies
@@ -60,7 +63,10 @@ func (p *Peers) Verify(ctx context.Context, e Existing) (int, error) {
 		if found := v.countIntact(); found > best {
 			progressed, best = time.Now(), found
 		}
-		if !repairing || time.Since(progressed) >= repairPatience {
+		if e.NoSource && copies == 0 && !repairing {
+			return 0, api.Errorf(api.CodeUnavailable, "the holders of %s did not answer; check 'cluster-ctl peers ls', and try again", e.Root)
+		}
+		if !repairing || e.NoSource && copies == 0 || time.Since(progressed) >= repairPatience {
 			return copies, context.Cause(ctx)
 		}
 		if !backoff.Sleep(ctx, repairPoll) {

@@ -3,9 +3,11 @@ package versions
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
@@ -15,6 +17,9 @@ func (s Service) check(ctx context.Context, req ops.SyncRequest) (out api.SyncCh
 	versions, parts, err := s.claims(ctx, req.Options.Name)
 	if err != nil {
 		return out, err
+	}
+	if req.Verify && req.Cid.Defined() {
+		return s.verify(ctx, req.Cid)
 	}
 	for _, scope := range api.AllScopes() {
 		if caller.Of(ctx).May(scope) {
@@ -41,6 +46,16 @@ func (s Service) check(ctx context.Context, req ops.SyncRequest) (out api.SyncCh
 		return out, nil
 	}
 	return out, err
+}
+
+// verify has the holders of one of the caller's pins hash it, and repair it from an intact copy if there is one.
+func (s Service) verify(ctx context.Context, c api.Cid) (api.SyncCheck, error) {
+	namespace := caller.Of(ctx).In()
+	if own, err := s.Pinset.ClaimsOf(namespace, c.Cid); err != nil || len(own) == 0 {
+		return api.SyncCheck{Damaged: true}, err // it was unpinned meanwhile
+	}
+	intact, err := s.Verify(ctx, reuse.Existing{Root: c, Namespace: namespace, Wanted: math.MaxInt, NoSource: true})
+	return api.SyncCheck{Damaged: intact == 0}, err
 }
 
 // checkChange fails if c is one of versions, and pin would take copies or time from it that the caller may not take.

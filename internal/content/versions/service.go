@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
@@ -53,7 +54,8 @@ type PinFunc func(context.Context, api.PinRequest) (api.PinResult, error)
 type Service struct {
 	Cluster Cluster
 	Pinset  Pinset
-	Adder   func(api.PinOptions, PinFunc) Adder // returns one that places by these options alone, and pins through that function
+	Adder   func(api.PinOptions, PinFunc) Adder                         // returns one that places by these options alone, and pins through that function
+	Verify  func(context.Context, reuse.Existing) (intact int, _ error) // see reuse.Peers.Verify
 	Wall    func() time.Time
 }
 

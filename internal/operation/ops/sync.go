@@ -97,7 +97,8 @@ var SyncCheck = operation.Op[SyncRequest, api.SyncCheck]{
 	Summary: syncStep + "Returns the caller's scopes, and whether the newest version of `name` has these options.",
 	Params: param.List[SyncRequest]{syncOptions, syncLifetime,
 		param.Query("cid", param.Cid, func(r *SyncRequest) *api.Cid { return &r.Cid }, "fail if quota or placement would refuse this version now"),
-		param.Query("size", param.Size, func(r *SyncRequest) *uint64 { return &r.Size }, "bytes of the distinct blocks of `cid`")},
+		param.Query("size", param.Size, func(r *SyncRequest) *uint64 { return &r.Size }, "bytes of the distinct blocks of `cid`"),
+		param.Query("verify", param.Bool, func(r *SyncRequest) *bool { return &r.Verify }, "instead, have the holders of the caller's pin `cid` hash their copies")},
 	Validate: checkSyncRequest, Example: "name=site", Sample: api.SyncCheck{Scopes: api.NewScopes(api.ScopeRead, api.ScopeAdd)},
 	Errors: []api.Code{api.CodeNoLeader, api.CodeNotEnoughPeers, api.CodeNoSpace, api.CodeOverQuota},
 }
