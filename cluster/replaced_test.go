@@ -255,6 +255,22 @@ func TestImportedCycleKeepsTheNewest(t *testing.T) {
 	})
 }
 
+// The import stops before the successor of 0. That of 2 arrives, and its owner removes it.
+func TestImportedClaimOutlastsAMissingSuccessor(t *testing.T) {
+	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+		w.pin("a", 3, factors(1, 2))
+		for _, i := range []int{0, 2} {
+			w.provide(i, 100)
+			saved := api.Claim{Namespace: "a", Created: time.Now().Add(-time.Hour), ReplacedBy: api.ClaimID{Cid: testCid(i + 1)}}
+			oneChunk(t, w.cluster, []api.BulkLine{{Cid: testCid(i), Import: &api.Import{Claim: &saved}}})
+		}
+		w.unpin("a", 3)
+		time.Sleep(time.Hour)
+		defer w.lead()()
+		w.wantVersions("a", "0")
+	})
+}
+
 // Updates that began at a held version reach the leader, also if the peer crashes before it rewrites its file.
 func TestHeldUpdatesAreHandedOver(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "replacing.json")

@@ -109,6 +109,7 @@ func (c *Decider) planImportedClaim(ctx context.Context, line *api.BulkLine, cal
 			return c.planTrashImport(ctx, line, caller, set, now, by)
 		}
 		claim, caller.Namespace = *saved, saved.Namespace
+		claim.Fallback = claim.Fallback || c.lacksSuccessor(claim)
 		if claim.Fallback && c.deps.State.Version() < api.FallbackSince { // both versions stay
 			claim = claims.WithSuccessor(claim, api.ClaimID{})
 		}
@@ -154,6 +155,16 @@ func (c *Decider) planImportedClaim(ctx context.Context, line *api.BulkLine, cal
 	cmd := trashed.command(set, []api.Claim{claim}, by.members, now)
 	cmd.Action, cmd.By, cmd.RequestID, cmd.NoQuota = actionImport, caller, line.RequestID, cmd.NoQuota || saved != nil
 	return c.placeImported(ctx, cmd, line, set, claim.Form, by)
+}
+
+// lacksSuccessor reports whether a saved claim is replaced by one that the pinset does not have. The leader would take
+// that for an unpin and remove this version too, although the import may only have stopped.
+func (c *Decider) lacksSuccessor(claim api.Claim) bool {
+	if !claim.ReplacedBy.Defined() {
+		return false
+	}
+	_, exists, err := claims.SuccessorOf(c.deps.State, claim)
+	return err != nil || !exists
 }
 
 // checkSavedClaim checks that caller may import the claim that line carries.

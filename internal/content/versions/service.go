@@ -2,8 +2,6 @@ package versions
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"iter"
 	"mime/multipart"
 	"slices"
@@ -14,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
@@ -21,7 +20,7 @@ import (
 
 // The metadata of the claims.
 const (
-	metaName   = "holdfast-sync"
+	metaName   = managed.SyncNameKey
 	metaNumber = "holdfast-sync-version"
 	metaTime   = "holdfast-sync-time"
 )
@@ -71,13 +70,9 @@ func (s Service) Bindings() []operation.Binding {
 	}
 }
 
-// versionKey has the form of a pin request's key, so that a version goes to the trash and can be unpinned alone.
-func versionKey(name string) string {
-	sum := sha256.Sum256([]byte(metaName + "/" + name))
-	return hex.EncodeToString(sum[:8])
-}
+func versionKey(name string) string { return managed.SyncVersionKey(name) }
 
-// partKey has another form, because a part in the trash would only use up the quota.
+// partKey does not have the form of a version's key, because a part in the trash would only use up the quota.
 func partKey(name string) string { return "part" + versionKey(name) }
 
 func numberOf(claim api.Claim) uint64 {

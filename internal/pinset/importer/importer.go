@@ -44,7 +44,7 @@ type Options struct {
 	Trusted bool
 	// Only, if not nil, selects pins. Of the rest of the input, only the deny rules
 	// and the namespaces that they lack are imported.
-	// The pins of follows, names and published pinsets become ordinary pins.
+	// The pins of follows, names, syncs and published pinsets become ordinary pins.
 	Only func(api.Cid) bool
 	// Visit, if not nil, receives each selected pin during Check.
 	Visit func(api.Pin)

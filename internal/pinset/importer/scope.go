@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 )
@@ -124,10 +125,10 @@ func (s importScope) record(e backup.Entry) backup.Record {
 	return e.Record()
 }
 
-// detach turns the claim of a follow, a name or a published pinset into an ordinary pin, which its owner cannot
-// remove as an outdated version. It reports whether claim was such a claim.
+// detach turns the claim of a follow, a name, a sync or a published pinset into an ordinary pin, which its owner
+// cannot remove as an outdated version. It reports whether claim was such a claim.
 func detach(claim *api.Claim) bool {
-	if _, isRecord := records.FromClaim(*claim); claim.ID.Key == "" || claim.ID.IsRequest() || isRecord {
+	if _, isRecord := records.FromClaim(*claim); claim.ID.Key == "" || claim.ID.IsRequest() && !managed.IsSyncVersion(*claim) || isRecord {
 		return false
 	}
 	if claim.ID.IsName() { // the name chose these
