@@ -62,7 +62,8 @@ func (j joinHandler) Join(ctx context.Context, request api.JoinRequest) (api.Joi
 
 // access compares this peer's restrictions with those of the other members.
 func (d *Daemon) access() join.Access {
-	return join.Access{Self: d.ID(), Config: d.opts.Config, WithView: d.monitor.WithView}
+	return join.Access{Self: d.ID(), Config: d.opts.Config, WithView: d.monitor.WithView, Users: d.requiresUsers,
+		Restored: func() []string { return d.settingsStore().ClosedBeforeRestore() }}
 }
 
 func (j joinHandler) Standing(ctx context.Context, id peer.ID) (api.Standing, error) {

@@ -88,6 +88,12 @@ func (d *Daemon) usesClusterUsers() bool {
 	return d.auth.Policy().ExpectUsers && !d.settings.Combined().Overrides(settings.UsersKey)
 }
 
+// requiresUsers implements join.Access.Users.
+func (d *Daemon) requiresUsers() (required, confirmed bool) {
+	c := d.settings.Combined()
+	return c.Config.Restrictions().Credentials || d.auth != nil && d.auth.Policy().Required(), c.Overrides(settings.UsersKey)
+}
+
 // mayLackUsers reports whether the APIs would open without credentials, or with passwords of long ago, on a
 // pinset that is still being filled after a join or a loss.
 func (d *Daemon) mayLackUsers() bool {

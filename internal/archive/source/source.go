@@ -21,6 +21,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // Pinset is this peer's replica of the pinset.
@@ -28,6 +30,7 @@ type Pinset interface {
 	backup.Snapshotter
 	secrets.Pinset
 	ClusterID() string
+	Version() uint32
 }
 
 // Source implements archive.Source.
@@ -40,6 +43,8 @@ type Source struct {
 	// Gather is blocktransfer.Peers.Gather.
 	Gather func(ctx context.Context, wanted []cid.Cid, pins []api.Cid, deliver func(blocks.Block) bool) (certain bool)
 	Wall   func() time.Time
+	// Closed returns the settings that close access to the cluster.
+	Closed func() []string
 }
 
 // catchUpTimeout is how long an export waits for a leader. A cluster without one needs a backup all the more.
@@ -63,6 +68,11 @@ func (s Source) export(ctx context.Context, to io.Writer, begin func(api.BackupI
 		}
 		return lines.WriteRecord(record)
 	})
+	for _, key := range s.Closed() {
+		if err == nil && s.Pinset.Version() >= state.RecordsSince { // release 0.5 would refuse to restore it into an equal cluster
+			err = lines.WriteRecord(backup.Record{Stored: &state.Record{RecordKey: state.RecordKey{Kind: managed.ClosedAccessKind, Name: key}, Value: "{}"}})
+		}
+	}
 	for _, finish := range []func() error{lines.End, packed.Close, buffered.Flush} {
 		if err == nil {
 			err = finish()

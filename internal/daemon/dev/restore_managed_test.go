@@ -2,6 +2,8 @@ package dev
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -81,4 +83,41 @@ func TestRestoredVersionDisplacesNoNewerOne(t *testing.T) {
 	if !admin.hasPin(kept) {
 		t.Error("a restored version has displaced a newer one")
 	}
+}
+
+func TestRestoreWithoutThePasswordsRaisesAnAlert(t *testing.T) {
+	slow.Test(t)
+	ctx, users := t.Context(), api.SettingsChange{Set: map[string]string{"http.users.ann": "a-long-password"}}
+	withToken := func() tenant { // it outlasts the first password
+		open, _ := newRestoreTarget(t)
+		newTenant(t, open.peer, api.DefaultNamespace, api.NamespaceChange{})
+		return connectAs(t, open.peer, must(open.CreateToken(ctx, api.Token{Namespace: api.DefaultNamespace, Scopes: api.NewScopes(api.ScopeAdmin)}))(t))
+	}
+	source, admin := withToken(), withToken()
+	anonymous := connectAs(t, source.peer, api.Token{})
+	anonymous.pinAndWait(anonymous.store("private"), api.PinOptions{})
+	must(source.ChangeSettings(ctx, users))(t)
+	b := snapshotOf(t, source)
+	exposed := func() bool {
+		return slices.ContainsFunc(must(admin.Alerts(ctx))(t), func(a api.Alert) bool { return a.Name == api.AlertExposed })
+	}
+	expect := func(open, dryRun bool) {
+		t.Helper()
+		reader := must(b.open(t).Read(ctx, b.snapshot))(t)
+		defer reader.Close()
+		var log strings.Builder
+		must(restore.Run(ctx, reader, admin.In(api.AllNamespaces), restore.Options{Log: &log, SkipTokens: true, DryRun: dryRun,
+			Failure: func(f api.RestoreFailure) { t.Error(f) }}))(t)
+		if strings.Contains(log.String(), "http.users") != open {
+			t.Errorf("the cluster is open: %t, and the restore says %q", open, log.String())
+		}
+		eventually(t, "the alert is right", func() bool { return exposed() == (open && !dryRun) })
+	}
+	expect(true, true)
+	expect(true, false)
+	must(admin.ChangeSettings(ctx, api.SettingsChange{Unset: []string{"http.users"}}))(t)
+	eventually(t, "the alert is acknowledged", func() bool { return !exposed() })
+	expect(true, false)
+	must(admin.ChangeSettings(ctx, users))(t)
+	expect(false, false)
 }

@@ -2,12 +2,14 @@ package join
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 )
 
 // Access compares this peer's restrictions with those that the other members report.
@@ -15,6 +17,10 @@ type Access struct {
 	Self     peer.ID
 	Config   config.Config
 	WithView func(use func([]api.PeerView))
+	// Users reports whether this peer requires credentials, and if not, whether the operator has confirmed that.
+	Users func() (required, confirmed bool)
+	// Restored returns the settings that closed the clusters from which this one was restored.
+	Restored func() []string
 }
 
 // Strictest returns the restrictions that at least one member has. A new peer inherits these.
@@ -37,29 +43,59 @@ func (a Access) eachOther(visit func(name string, r api.Restrictions)) {
 	})
 }
 
-// Conditions returns an alert for each way in which this peer serves anyone while another does not.
-func (a Access) Conditions() (found []api.Condition) {
+// Open returns the settings by which this peer serves anyone, unless the operator has confirmed that.
+func (a Access) Open() []string {
 	c := &a.Config
-	public := c.IPFSPublic && c.IPFSNode == "" && !c.AllowMixed
-	openGateway := len(c.IPFSGatewayListen) > 0 && c.GatewayDefault == config.GatewayPublic
-	if !public && !openGateway {
+	required, confirmed := a.Users()
+	return selected(c.IPFSPublic && c.IPFSNode == "" && !c.AllowMixed,
+		len(c.IPFSGatewayListen) > 0 && c.GatewayDefault == config.GatewayPublic, !required && !confirmed)
+}
+
+// Closed returns the settings that close the cluster, or have yet to after a restore.
+func (a Access) Closed() []string {
+	all, open := a.Strictest(), a.Open()
+	required, _ := a.Users()
+	closed := slices.DeleteFunc(a.Restored(), func(key string) bool { return !slices.Contains(open, key) })
+	closed = append(closed, selected(all.Private, all.GatewayAuth, all.Credentials || required)...)
+	slices.Sort(closed)
+	return slices.Compact(closed)
+}
+
+func selected(privacy, gatewayAuth, users bool) (keys []string) {
+	if privacy {
+		keys = append(keys, managed.ClosedByPrivacy)
+	}
+	if gatewayAuth {
+		keys = append(keys, managed.ClosedByGatewayAuth)
+	}
+	if users {
+		keys = append(keys, managed.ClosedByUsers)
+	}
+	return keys
+}
+
+// Conditions returns an alert for each way in which this peer serves anyone while another peer does not, or the
+// cluster that it was restored from did not.
+func (a Access) Conditions() (found []api.Condition) {
+	open := a.Open()
+	if len(open) == 0 {
 		return nil
 	}
+	closedOn := map[string]string{}
 	a.eachOther(func(name string, r api.Restrictions) {
-		name = cmp.Or(name, "another peer")
-		if public && r.Private {
-			public = false
-			found = append(found, alerts.Raise(api.Condition{Name: api.AlertExposed, Subject: "ipfs.public",
-				Detail: "this peer serves the cluster's content to the public IPFS network, although " + name + " is private",
-				Remedy: "Set ipfs.public to false here and restart, or set ipfs.allow_mixed if that is intended."})...)
-		}
-		if openGateway && r.GatewayAuth {
-			openGateway = false
-			found = append(found, alerts.Raise(api.Condition{Name: api.AlertExposed, Subject: "ipfs.gateway_auth",
-				Detail: "this peer's gateway serves the cluster's content to anyone, although that of " + name + " requires credentials",
-				Remedy: "Set ipfs.gateway_auth to true here and restart, or to false if that is intended."})...)
+		for _, key := range selected(r.Private, r.GatewayAuth, false) { // passwords_differ compares the users
+			closedOn[key] = cmp.Or(closedOn[key], name, "another peer")
 		}
 	})
+	for _, key := range a.Restored() {
+		closedOn[key] = cmp.Or(closedOn[key], "the cluster of a restored backup")
+	}
+	for _, key := range open {
+		if closedOn[key] != "" {
+			detail, remedy := managed.Exposure(key, closedOn[key])
+			found = append(found, alerts.Raise(api.Condition{Name: api.AlertExposed, Subject: key, Detail: detail, Remedy: remedy})...)
+		}
+	}
 	return found
 }
 

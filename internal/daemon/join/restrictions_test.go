@@ -33,7 +33,7 @@ func TestExposureInARestrictedCluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		access := Access{Self: "self", Config: loaded.Config, WithView: view}
+		access := Access{Self: "self", Config: loaded.Config, WithView: view, Users: func() (bool, bool) { return true, false }, Restored: func() []string { return nil }}
 		var alerts []string
 		for _, c := range access.Conditions() {
 			alerts = append(alerts, c.Subject)

@@ -45,9 +45,9 @@ func parseRecord(text []byte) (*state.Record, error) {
 }
 
 // dumpRecord calls each with a record as exports have it: without its revision, and not at all if it has a
-// secret, like a webhook, or is the lease of an add.
+// secret, like a webhook, is the lease of an add, or is only for content backups.
 func dumpRecord(record state.Record, each func(Record) error) error {
-	if record.HasSecret || record.Kind == state.ShardLeaseKind {
+	if record.HasSecret || record.Kind == state.ShardLeaseKind || record.Kind == managed.ClosedAccessKind {
 		return nil
 	}
 	if record.Kind == managed.TrafficJournalKind || record.Kind == managed.TrafficKind && record.Namespace == "" {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -76,6 +77,7 @@ type Importer struct {
 	depthLimited map[string]int             // for each namespace in the file, a line with a depth-limited pin that its target namespace would reject
 	tenants      backup.Tenants             // the namespaces and tokens to store
 	records      []backup.Record            // the replicated records to store
+	closed       []state.Record             // those of managed.ClosedAccessKind, which noteOpenAccess may add to them
 	hasRecord    map[state.RecordKey]bool   // the records in the input, in either form
 	claimRecords []state.Record             // those that are claims
 	partsOf      map[state.RecordKey]uint64 // number of claims; see partOf
@@ -327,7 +329,7 @@ func (i *Importer) readSelected(rules backup.Rules, each func(backup.Entry) erro
 	for _, record := range summary.Tenants.Records {
 		i.hasRecord[record.RecordKey] = true
 	}
-	denied := slices.DeleteFunc(summary.Tenants.Records, func(r state.Record) bool { return r.Kind != denyKind })
+	denied := slices.DeleteFunc(summary.Tenants.Records, func(r state.Record) bool { return r.Kind != denyKind && r.Kind != managed.ClosedAccessKind })
 	summary.Pins, summary.Expired, summary.Tenants = selected, 0, backup.Tenants{Namespaces: namespaces, Records: denied}
 	return summary, err
 }

@@ -57,6 +57,8 @@ type TenantsResult struct {
 	History *History       `json:",omitempty"`
 	// NamesOnStandby says that restored names do not override the records of the original cluster.
 	NamesOnStandby bool `json:",omitempty"`
+	// Open lists the settings by which the peer serves anyone; see managed.ClosedAccessKind.
+	Open []string `json:",omitempty"`
 }
 
 // FailureOf returns an ImportFailure that names the pin or claim of a record. Its Error is not set.

@@ -31,6 +31,7 @@ func (i *Importer) Plan(ctx context.Context, pinset Pinset) error {
 	i.plan = plan{omitted: map[state.RecordKey]bool{}, presentTerms: map[entryKey]terms{}, keptPins: map[entryKey]string{},
 		omittedPins: map[entryKey]string{}, revived: map[state.RecordKey]bool{}, hasOtherPins: map[string]bool{}}
 	current, err := i.planTenants(ctx)
+	i.noteOpenAccess(current)
 	if err == nil && (i.Replace || len(i.listed)+len(i.revived) > 0 || i.overwritesPins()) {
 		err = i.compare(ctx)
 	}

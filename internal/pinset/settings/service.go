@@ -83,6 +83,9 @@ func (s Service) change(ctx context.Context, req ops.SettingsRequest) (api.Setti
 			break
 		}
 	}
+	if err == nil && slices.ContainsFunc(keysIn(change), isAboutUsers) {
+		err = s.Store.settleUsers(ctx)
+	}
 	if err != nil {
 		return api.Settings{}, err
 	}

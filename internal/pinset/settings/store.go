@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -39,11 +40,35 @@ type Pinset interface {
 // Store reads and writes the records.
 type Store struct {
 	records records.Store[Values]
+	closed  records.Store[struct{}]
 	pinset  Pinset
 }
 
 // NewStore returns the Store in a table.
-func NewStore(table records.Table, pinset Pinset) Store { return Store{Kind.In(table), pinset} }
+func NewStore(table records.Table, pinset Pinset) Store {
+	return Store{Kind.In(table), records.Kind[struct{}]{Name: managed.ClosedAccessKind}.In(table), pinset}
+}
+
+// ClosedBeforeRestore returns the settings that closed the cluster of a restored backup, and were open in this one.
+func (s Store) ClosedBeforeRestore() (keys []string) {
+	for _, key := range []string{managed.ClosedByUsers, managed.ClosedByPrivacy, managed.ClosedByGatewayAuth} {
+		if _, err := s.closed.Get(records.ClusterWide, key); err == nil { // an unreadable pinset has its own alert
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// settleUsers records that the operator has decided about the users since a restore.
+func (s Store) settleUsers(ctx context.Context) error {
+	if !slices.Contains(s.ClosedBeforeRestore(), managed.ClosedByUsers) {
+		return nil
+	}
+	if err := s.closed.Remove(ctx, records.ClusterWide, managed.ClosedByUsers); !errors.Is(err, api.ErrNotFound) {
+		return err
+	}
+	return nil
+}
 
 // read returns the record of a namespace, or of the cluster. A missing one has no values.
 func (s Store) read(namespace string) (records.Entry[Values], error) {

@@ -129,7 +129,7 @@ var layers = []layer{
 	{pkg: "internal/observe/alerts", why: "every component raises alerts"},
 	{pkg: "internal/pinset/backup", may: with(storage, "state", "internal/parse"), why: whyFeature},
 	{pkg: "internal/archive", may: with(storage, "internal/archive/ownership", "internal/archive/target", "internal/content/dag"), why: "cluster-ctl runs it without a peer"},
-	{pkg: "internal/archive/source", may: []string{"internal/archive/secrets", "internal/pinset/backup"}, why: whyFeature},
+	{pkg: "internal/archive/source", may: []string{"state", "internal/archive/secrets", "internal/pinset/backup"}, why: whyFeature},
 	{pkg: "internal/archive/restore", why: "cluster-ctl runs it without a peer",
 		may: []string{"state", "internal/archive", "internal/pinset/backup", "internal/pinset/importer", "internal/replica/pinwait"}},
 	{pkg: "internal/archive/receiver", why: whyFeature,

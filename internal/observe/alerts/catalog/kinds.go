@@ -93,9 +93,10 @@ var kinds = []Kind{
 	{Name: "no_public_peers", Summary: "the IPFS node of PEER has no public connection",
 		Meaning: "A public node has had no outside connection for a minute.",
 		Remedy:  "Allow outgoing connections and DNS, set ipfs.bootstrap or ipfs.peering to nodes that are running, or set ipfs.public to false."},
-	{Name: "exposed", Summary: "PEER serves content to anyone, unlike other peers",
-		Meaning: "The peer is public, or its gateway is open, while another peer's is [closed](../guides/security.md#private-clusters).",
-		Remedy:  "Set ipfs.public and ipfs.gateway_auth as on the other peers and restart the peer, or confirm the difference."},
+	{Name: "exposed", Summary: "PEER serves content to anyone, unlike other peers or a restored backup",
+		Meaning: "The peer is public, or its gateway is open, while another peer's is [closed](../guides/security.md#private-clusters). " +
+			"Or the setting in `subject` closed the cluster of a [restored backup](restore.md#settings-that-closed-access), and is open here.",
+		Remedy: "Set ipfs.public, ipfs.gateway_auth and http.users as on the other peers or in the saved cluster, or confirm the difference."},
 	{Name: "link", Summary: "PEER cannot reach other peers that are up",
 		Meaning: "The peer cannot reach the peer in `subject`, which is up.",
 		Remedy:  "Open the cluster port (cluster.listen, 9096) between the machines, and check cluster.announce."},
