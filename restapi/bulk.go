@@ -74,7 +74,9 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 			e.bulkResult(result)
 		})
 	}
-	if err == nil {
+	if refusal, ok := errors.AsType[*api.Error](context.Cause(ctx)); ok { // as when its access was withdrawn
+		err = refusal
+	} else if err == nil {
 		err = errors.Join(in.err, ctx.Err())
 	}
 	gate.open()

@@ -149,6 +149,9 @@ type Daemon struct {
 	secrets       *join.Secrets
 	swarmKey      string // fingerprint of the key of a private IPFS swarm
 
+	usersAwaited   atomic.Bool // awaitSettings has ended
+	usersConfirmed atomic.Bool // see confirmUsers
+
 	rest, proxy, pinsvc, gateway *httpserver.Server
 
 	// These are nil in simulation.

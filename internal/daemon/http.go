@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/http/tenancy"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/eventfeed"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
@@ -69,6 +70,7 @@ func (d *Daemon) serveHTTP(g *worker.Group, serveAdmin func(context.Context) err
 		return err
 	}
 	d.auth = auth.New(rules, d.loggerFor("http"))
+	d.auth.SetOutdated(d.usersMayBeOutdated)
 	shared := httpserver.Shared{
 		Auth:        d.auth,
 		Unavailable: d.membership.Outside,
@@ -129,6 +131,9 @@ func (d *Daemon) listeners() []listener {
 		Public:         public,
 		AlwaysServe:    func(r *http.Request) bool { return slices.Contains(diagnostics, r.URL.Path) },
 		Endless:        func(r *http.Request) bool { return r.URL.Path == "/events" || r.URL.Path == "/changes" || bulk(r) },
+		ChangesAccess: func(r *http.Request) bool {
+			return r.Method == http.MethodPost && (r.URL.Path == ops.ChangeSettings.Path || r.URL.Path == ops.RotateSecret.Path)
+		},
 		// An idle bulk write holds no resources, so it needs no body timeout.
 		NoBodyTimeout: bulk,
 	}}, {&d.proxy, httpserver.API{

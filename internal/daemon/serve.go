@@ -50,6 +50,7 @@ func (d *Daemon) serve(ctx context.Context, listeners, components *worker.Group)
 	if err := d.awaitSettings(ctx, components.Failed()); err != nil {
 		return err
 	}
+	components.Start("password confirmation", d.confirmUsers)
 	d.openHandlers()
 	close(d.ready)
 	if d.membership.Outside() == nil {

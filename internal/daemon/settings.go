@@ -62,15 +62,16 @@ func (d *Daemon) awaitSettings(ctx context.Context, failed <-chan error) error {
 	}
 	d.setStage("getting the cluster-wide settings")
 	for deadline := time.Now().Add(usersWait); ; {
-		current := false
-		if _, known := d.log.Leader(); known && (d.state.Version() >= api.SettingsSince || d.mayLackUsers()) {
-			bounded, cancel := context.WithTimeout(ctx, leaderContactTime)
-			current = d.barrier(bounded) == nil
-			cancel()
-		}
-		retry := d.usesClusterUsers() && d.state.Version() >= api.SettingsSince && d.membership.Outside() == nil && time.Now().Before(deadline)
+		_, hasLeader := d.log.Leader()
+		current := (d.state.Version() >= api.SettingsSince || d.mayLackUsers()) && d.caughtUp(ctx)
+		// Open APIs wait too, because the pinset may be older than the cluster's first password.
+		open := !d.auth.Policy().Required() && !d.settings.Combined().Overrides(settings.UsersKey)
+		retry := (d.usesClusterUsers() || open && hasLeader) && d.state.Version() >= api.SettingsSince &&
+			d.membership.Outside() == nil && time.Now().Before(deadline)
 		done := current || !retry && !d.mayLackUsers() // decided first, so that what is loaded is at least as new
 		if err := d.loadSettings(ctx); err != nil || done {
+			d.usersConfirmed.Store(err == nil && (current || !d.usesClusterUsers()))
+			d.usersAwaited.Store(err == nil)
 			return err
 		}
 		select {
@@ -82,6 +83,37 @@ func (d *Daemon) awaitSettings(ctx context.Context, failed <-chan error) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// caughtUp reports whether the pinset has every write that was acknowledged before the call.
+func (d *Daemon) caughtUp(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, leaderContactTime)
+	defer cancel()
+	_, known := d.log.Leader()
+	return known && d.barrier(ctx) == nil
+}
+
+// confirmUsers goes on where awaitSettings has given up, until the passwords in use are known to be the cluster's.
+func (d *Daemon) confirmUsers(ctx context.Context) error {
+	for d.auth != nil && !d.usersConfirmed.Load() && backoff.Sleep(ctx, catchUpPoll) {
+		d.usersConfirmed.Store(d.caughtUp(ctx) && d.loadSettings(ctx) == nil) // followSettings reports a failure
+	}
+	<-ctx.Done()
+	return nil
+}
+
+// usersMayBeOutdated reports whether the passwords on this peer's disk must wait for confirmation. They do not
+// if no other peer leads, because the operator may need them to recover the cluster. Nor do they for diagnostics,
+// which show why the peer does not catch up.
+func (d *Daemon) usersMayBeOutdated(diagnostics bool) bool {
+	if d.usersConfirmed.Load() || !d.usesClusterUsers() {
+		return false
+	}
+	if !d.usersAwaited.Load() { // the log may not be open yet
+		return true
+	}
+	leader, known := d.log.Leader()
+	return !diagnostics && known && leader != d.ID()
 }
 
 func (d *Daemon) usesClusterUsers() bool {

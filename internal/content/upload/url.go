@@ -1,8 +1,10 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
+	"io"
 	"net/http"
 	"time"
 
@@ -14,6 +16,9 @@ import (
 
 // maxQueryBytes limits the stored options of an upload.
 const maxQueryBytes = 16 << 10
+
+// checkInterval is how often a running upload checks that its access was not withdrawn.
+const checkInterval = time.Second
 
 // errNoURL is the error for any invalid upload URL. It cannot say which case applies, because a
 // used URL leaves no record.
@@ -76,9 +81,12 @@ func (s *Service) AddByURL(r *http.Request, secret, filename string) (api.AddedO
 	if err != nil {
 		return api.AddedOutput{}, err
 	}
-	if namespace, _ := s.deps.Pinset.Namespace(token.Namespace); namespace.Suspended() {
-		return api.AddedOutput{}, auth.ErrOwnerSuspended
+	check := s.ownerCheck(token)
+	if err := check(); err != nil {
+		return api.AddedOutput{}, err
 	}
+	r = r.WithContext(r.Context())
+	r.Body = &checkedBody{ReadCloser: r.Body, check: check, checked: time.Now()}
 	by := holderOf(token, caller.Of(r.Context()))
 	route.ReportCaller(r.Context(), by)
 	ctx := api.WithCaller(r.Context(), by)
@@ -122,6 +130,44 @@ func (s *Service) findURL(ctx context.Context, secret string) (api.StoredToken, 
 		_, err = s.liveToken(token.Upload.Parent)
 	}
 	return token, err
+}
+
+// ownerCheck returns a function that fails if the token that created an upload URL was revoked, or its namespace is
+// suspended. An upload may outlast that token's expiry, which findURL has checked.
+func (s *Service) ownerCheck(token api.StoredToken) func() error {
+	var expired bool // the leader removes an expired token, which must not look like a revocation
+	return func() error {
+		if token.Upload.Parent != "" && !expired {
+			parent, found, err := s.deps.Pinset.APIToken(token.Upload.Parent)
+			if err != nil || !found {
+				return cmp.Or[error](err, errNoURL)
+			}
+			expired = !parent.ExpiresAt.IsZero() && parent.ExpiresAt.Sub(s.deps.CredentialTime()) <= checkInterval
+		}
+		if namespace, _ := s.deps.Pinset.Namespace(token.Namespace); namespace.Suspended() {
+			return auth.ErrOwnerSuspended
+		}
+		return nil
+	}
+}
+
+// checkedBody ends an upload whose access was withdrawn. It calls check at most once in checkInterval.
+type checkedBody struct {
+	io.ReadCloser
+	check   func() error
+	checked time.Time
+	err     error
+}
+
+func (b *checkedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if b.err == nil && time.Since(b.checked) >= checkInterval {
+		b.checked, b.err = time.Now(), b.check()
+	}
+	if b.err != nil {
+		return 0, b.err
+	}
+	return n, err
 }
 
 // liveToken returns a token, or errNoURL if it is absent or has expired.

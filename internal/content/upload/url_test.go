@@ -163,6 +163,44 @@ func TestURLEnds(t *testing.T) {
 	})
 }
 
+// afterPause is an empty part of a body, in which two seconds pass.
+type afterPause func()
+
+func (f afterPause) Read([]byte) (int, error) {
+	f()
+	time.Sleep(2 * time.Second)
+	return 0, io.EOF
+}
+
+func TestRevokedTokenEndsARunningUpload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld()
+		p := w.peer(t)
+		upload := func(meanwhile func()) result {
+			return p.post(p.createURL("").Path, io.MultiReader(unsized(noise(9)), afterPause(meanwhile), unsized(noise(9))), "")
+		}
+		upload(func() {}).want(t, 200, "")
+		upload(func() { delete(w.tokens, "acme") }).want(t, 403, api.CodeForbidden)
+		if len(w.added) != 1 {
+			t.Errorf("added %+v", w.added)
+		}
+	})
+}
+
+func TestUploadOutlastsTheExpiryOfItsToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld()
+		p := w.peer(t)
+		upload := func(first, second func()) result {
+			w.tokens["acme"] = api.StoredToken{Token: api.Token{ExpiresAt: time.Now().Add(1500 * time.Millisecond)}}
+			return p.post(p.createURL("").Path, io.MultiReader(unsized(noise(9)), afterPause(first), unsized(noise(9)), afterPause(second)), "")
+		}
+		nothing, remove := func() {}, func() { delete(w.tokens, "acme") }
+		upload(nothing, remove).want(t, 200, "") // the leader removes expired tokens
+		upload(remove, nothing).want(t, 403, api.CodeForbidden)
+	})
+}
+
 func TestURLWithBadOptionsIsNotCreated(t *testing.T) {
 	w := newWorld()
 	p := w.peer(t)

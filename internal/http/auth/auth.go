@@ -34,6 +34,7 @@ type Authenticator struct {
 	tokens   *apiTokens
 	rates    *rateLimiter
 	ended    endedSessions
+	outdated atomic.Pointer[func(diagnostics bool) bool] // see SetOutdated
 	logger   *slog.Logger
 }
 
@@ -64,19 +65,39 @@ type Policy struct {
 	Config
 	tokenKeys map[string]func() ([]byte, error) // by user
 	shared    *Authenticator                    // state that outlives a Config
+
+	diagnostics bool // see ForDiagnostics
+}
+
+// ForDiagnostics returns p for a request that changes nothing, and that an operator needs when the peer is faulty.
+func (p *Policy) ForDiagnostics() *Policy {
+	lenient := *p
+	lenient.diagnostics = true
+	return &lenient
 }
 
 // Required reports whether requests need credentials.
 func (p *Policy) Required() bool { return len(p.Users) > 0 || p.Clients != nil || p.ExpectUsers }
 
-// checkUsersKnown refuses a login as unavailable while the users are missing, so that the client tries
-// another peer and is not throttled.
+// SetOutdated sets what says that the cluster may have withdrawn passwords that are still in the Config.
+// While it does, passwords, access tokens and their sessions are refused as unavailable. Its argument says
+// whether the Policy is from ForDiagnostics.
+func (a *Authenticator) SetOutdated(outdated func(diagnostics bool) bool) {
+	a.outdated.Store(&outdated)
+}
+
+// checkUsersKnown refuses a login as unavailable while the users are missing or outdated, so that the client
+// tries another peer and is not throttled.
 func (p *Policy) checkUsersKnown() *Refusal {
-	if !p.ExpectUsers || len(p.Users) > 0 {
-		return nil
+	switch outdated := p.shared.outdated.Load(); {
+	case p.ExpectUsers && len(p.Users) == 0:
+		return refuse(api.CodeUnavailable, "not ready: this peer has not received any users from the cluster; try again, "+
+			"or set http.users on this peer if the cluster has none")
+	case outdated != nil && (*outdated)(p.diagnostics):
+		return refuse(api.CodeUnavailable, "not ready: this peer has started, and does not know yet whether the cluster's passwords "+
+			"have changed; try again, or use another peer")
 	}
-	return refuse(api.CodeUnavailable, "not ready: this peer has not received any users from the cluster; try again, "+
-		"or set http.users on this peer if the cluster has none")
+	return nil
 }
 
 // Refusal is why a request was not admitted.
@@ -109,7 +130,7 @@ func (p *Policy) Authenticate(r *http.Request) (api.Caller, *Refusal) {
 	case !tokenLike && p.Clients.accepts(r.TLS, now):
 		return administrator(r, r.TLS.VerifiedChains[0][0].Subject.CommonName), nil
 	}
-	if user, ok := p.accessTokenUser(r, p.shared.tokens.now()); ok {
+	if user, ok := p.accessTokenUser(r, p.shared.tokens.now()); ok && p.checkUsersKnown() == nil {
 		return administrator(r, user), nil
 	}
 	user, refusal := p.checkPassword(r)
@@ -117,17 +138,6 @@ func (p *Policy) Authenticate(r *http.Request) (api.Caller, *Refusal) {
 		return api.Caller{}, refusal
 	}
 	return administrator(r, user), nil
-}
-
-// RecheckUser returns an error if the current Config no longer admits a request that p admitted as user,
-// without an API token. It hashes no password.
-func (p *Policy) RecheckUser(r *http.Request, user string) *api.Error {
-	current := p.shared.Policy()
-	password, known := p.Users[user]
-	if !current.Required() || known && current.Users[user] == password || current.Clients.accepts(r.TLS, time.Now()) {
-		return nil
-	}
-	return api.Errorf(api.CodeUnauthorized, "unauthorized: the credentials of this request are no longer valid")
 }
 
 func administrator(r *http.Request, user string) api.Caller {

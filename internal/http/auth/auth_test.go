@@ -14,11 +14,11 @@ import (
 
 func TestRecheckNoticesAnExpiredCertificate(t *testing.T) {
 	ca := &x509.Certificate{Raw: []byte("ca")}
-	policy := New(Config{Clients: &ClientCAs{certs: []*x509.Certificate{ca}}}, slog.New(slog.DiscardHandler)).Policy()
+	a := New(Config{Users: map[string]string{"ann": "right"}, Clients: &ClientCAs{certs: []*x509.Certificate{ca}}}, slog.New(slog.DiscardHandler))
 	for _, left := range []time.Duration{time.Hour, -time.Hour} {
 		r := httptest.NewRequest(http.MethodGet, "/", nil)
 		r.TLS = &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{NotAfter: time.Now().Add(left)}, ca}}}
-		if err := policy.RecheckUser(r, "ann"); (err == nil) != (left > 0) {
+		if err := a.Policy().Rechecker(r, administrator(r, "ann"), true)(); (err == nil) != (left > 0) {
 			t.Errorf("a certificate that expires in %s: %v", left, err)
 		}
 	}

@@ -60,6 +60,18 @@ func (p *Policy) Login(r *http.Request, user, secret string) (api.Caller, string
 // are not throttled.
 func (p *Policy) Resume(r *http.Request, session string) (api.Caller, *Refusal) {
 	now := p.shared.tokens.now()
+	if refusal := p.checkUsersKnown(); refusal != nil {
+		credential, _, open := p.openSession(session, now)
+		if _, _, isToken := ParseToken(credential); open && !isToken {
+			return api.Caller{}, refusal
+		}
+	}
+	return p.resumeAt(r, session, now)
+}
+
+// resumeAt is Resume by the users in p, even if they are outdated. The session and its access token must not have
+// expired by now.
+func (p *Policy) resumeAt(r *http.Request, session string, now time.Time) (api.Caller, *Refusal) {
 	credential, key, ok := p.openSession(session, now)
 	if !ok || p.shared.ended.contains(key) {
 		return api.Caller{}, refuse(api.CodeUnauthorized, "unauthorized: the session has ended; log in again")
@@ -69,9 +81,6 @@ func (p *Policy) Resume(r *http.Request, session string) (api.Caller, *Refusal) 
 	}
 	if user, ok := p.accessTokenUser(&http.Request{Header: http.Header{"Authorization": {"Bearer " + credential}}}, now); ok {
 		return administrator(r, user), nil
-	}
-	if refusal := p.checkUsersKnown(); refusal != nil {
-		return api.Caller{}, refusal
 	}
 	return api.Caller{}, refuse(api.CodeUnauthorized, "unauthorized: the user was removed or the password has changed; log in again")
 }

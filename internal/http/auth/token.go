@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// tokenTTL is the lifetime of an access token. Only a password change revokes one earlier.
+	// tokenTTL is the lifetime of an access token. A new password or cluster secret revokes one earlier.
 	tokenTTL = 24 * time.Hour
 	// keyRounds is the PBKDF2 iteration count for token keys. It must be equal on all peers.
 	keyRounds = 600_000

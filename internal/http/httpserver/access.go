@@ -111,6 +111,9 @@ func (g *guard) serveOpen(w http.ResponseWriter, r *http.Request, policy *auth.P
 }
 
 func (g *guard) serveProtected(w http.ResponseWriter, r *http.Request, policy *auth.Policy) {
+	if g.api.AlwaysServe != nil && g.api.AlwaysServe(r) {
+		policy = policy.ForDiagnostics()
+	}
 	caller, refusal := policy.Authenticate(r)
 	if refusal != nil {
 		g.refuse(w, r, refusal, RefusedThrottle)
@@ -127,14 +130,8 @@ func (g *guard) serveProtected(w http.ResponseWriter, r *http.Request, policy *a
 			return
 		}
 	}
-	switch {
-	case caller.Token != "":
-		g.serveWhileValid(w, r, func() *api.Error { return g.auth.Recheck(caller.Token) }, g.next, g.api.Deny)
-	case g.api.Endless != nil && g.api.Endless(r):
-		g.serveWhileValid(w, r, func() *api.Error { return policy.RecheckUser(r, caller.User) }, g.next, g.api.Deny)
-	default:
-		g.next.ServeHTTP(w, r)
-	}
+	endless := g.api.Endless != nil && g.api.Endless(r)
+	g.serveWhileValid(w, r, policy.Rechecker(r, caller, endless), g.next, g.api.Deny)
 }
 
 func (g *guard) serveToken(w http.ResponseWriter, r *http.Request, policy *auth.Policy) {

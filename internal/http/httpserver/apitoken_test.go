@@ -16,6 +16,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/crypto/bcrypt"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
@@ -283,31 +285,96 @@ func TestRevocationBreaksStreams(t *testing.T) {
 	}
 }
 
-func TestChangedUsersBreakEndlessStreams(t *testing.T) {
+func TestWithdrawnAccessEndsRequests(t *testing.T) {
+	users := func(users map[string]string) auth.Config {
+		return auth.Config{Users: users, TokenKey: withAnn.TokenKey}
+	}
+	rotated, changed := auth.Config{Users: withAnn.Users, TokenKey: []byte("new")}, users(map[string]string{"ann": "new"})
+	hash, err := bcrypt.GenerateFromPassword([]byte("right"), bcrypt.MinCost)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for name, test := range map[string]struct {
-		users map[string]string
-		path  string
-		want  int
+		before, after auth.Config
+		accessToken   bool
+		path          string
+		endsAfter     time.Duration // 0: it is not ended
 	}{
-		"user removed":     {map[string]string{"bob": "right"}, "/endless", http.StatusUnauthorized},
-		"password changed": {map[string]string{"ann": "new"}, "/endless", http.StatusUnauthorized},
-		"user added":       {map[string]string{"ann": "right", "bob": "new"}, "/endless", http.StatusOK},
-		"other request":    {map[string]string{"ann": "new"}, "/upload", http.StatusOK},
+		"user removed":           {withAnn, users(map[string]string{"bob": "right"}), false, "/endless", recheckInterval},
+		"password changed":       {withAnn, changed, false, "/endless", recheckInterval},
+		"user added":             {withAnn, users(map[string]string{"ann": "right", "bob": "new"}), false, "/endless", 0},
+		"upload":                 {withAnn, changed, false, "/upload", recheckInterval},
+		"the change itself":      {withAnn, changed, false, "/config", changeTime},
+		"same password, hashed":  {withAnn, users(map[string]string{"ann": string(hash)}), false, "/upload", 0},
+		"first password":         {auth.Config{}, changed, false, "/upload", recheckInterval},
+		"rotation, password":     {withAnn, rotated, false, "/endless", 0},
+		"rotation, access token": {withAnn, rotated, true, "/endless", recheckInterval},
+		"reload, access token":   {withAnn, withAnn, true, "/endless", 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			authenticator, _ := withReplica(test.before)
+			a := API{Deny: DenyREST, Endless: func(r *http.Request) bool { return r.URL.Path == "/endless" },
+				ChangesAccess: func(r *http.Request) bool { return r.URL.Path == "/config" }}
+			r := bearerRequest("GET", test.path, "ann:right")
+			if test.accessToken {
+				_, token, _ := authenticator.Policy().IssueToken(r)
+				r = bearerRequest("GET", test.path, token.Token)
+			}
+			start, ended := time.Now(), time.Duration(0)
+			got := serveOne(protect(authenticator, a, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				authenticator.Set(test.after)
+				select {
+				case <-r.Context().Done():
+					ended = time.Since(start)
+				case <-time.After(time.Minute):
+				}
+			})), r)
+			if ended != test.endsAfter || (got.Code == http.StatusUnauthorized) != (ended > 0) {
+				t.Errorf("%s: status %d, ended after %s, want %s", name, got.Code, ended, test.endsAfter)
+			}
+		})
+	}
+}
+
+func TestEndedSessionEndsRequests(t *testing.T) {
+	for name, end := range map[string]func(*auth.Authenticator, string){
+		"nothing": func(*auth.Authenticator, string) {},
+		"rotation": func(a *auth.Authenticator, _ string) {
+			a.Set(auth.Config{Users: withAnn.Users, TokenKey: []byte("new")})
+		},
+		"logout": func(a *auth.Authenticator, session string) { a.Policy().Logout(t.Context(), session) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			authenticator, _ := withReplica(withAnn)
-			endless := func(r *http.Request) bool { return r.URL.Path == "/endless" }
-			handler := protect(authenticator, API{Deny: DenyREST, Endless: endless}, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-				authenticator.Set(auth.Config{Users: test.users})
+			r, w := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
+			_, session, _ := authenticator.Policy().Login(r, "ann", "right")
+			r.AddCookie(&http.Cookie{Name: authenticator.Policy().SessionCookie(), Value: session})
+			(&Sessions{&guard{auth: authenticator}}).Admit(w, r, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				end(authenticator, session)
 				select {
 				case <-r.Context().Done():
-				case <-time.After(time.Minute):
+				case <-time.After(2 * recheckInterval):
 				}
-			}))
-			if got := serveOne(handler, bearerRequest("GET", test.path, "right")).Code; got != test.want {
-				t.Errorf("%s: status %d, want %d", name, got, test.want)
+			}), DenyREST)
+			if (w.Code == http.StatusOK) != (name == "nothing") {
+				t.Errorf("after %s: status %d", name, w.Code)
 			}
 		})
+	}
+}
+
+func TestOutdatedPasswordsAreUnavailable(t *testing.T) {
+	authenticator, d := withReplica(withAnn)
+	_, access, _ := authenticator.Policy().IssueToken(bearerRequest("POST", "/token", "right"))
+	_, token := d.issue(nil)
+	h := protect(authenticator, API{Deny: DenyREST}, showCaller)
+	for outdated, want := range map[bool]int{true: http.StatusServiceUnavailable, false: http.StatusOK} {
+		authenticator.SetOutdated(func(bool) bool { return outdated })
+		for secret, want := range map[string]int{"right": want, access.Token: want, token: http.StatusOK} {
+			if got := serveOne(h, bearerRequest("GET", "/", secret)).Code; got != want {
+				t.Errorf("outdated is %t: %s gets %d, want %d", outdated, secret, got, want)
+			}
+		}
 	}
 }
 

@@ -93,28 +93,28 @@ func (s *Sessions) setCookie(w http.ResponseWriter, r *http.Request, value strin
 
 // Admit identifies the sender of r by its session or, without one, as the API would. It calls next
 // with that caller in the context, or else deny. The request counts once toward its namespace's rate
-// limit, and ends if its API token stops being valid.
+// limit, and ends if its session or credentials are withdrawn.
 func (s *Sessions) Admit(w http.ResponseWriter, r *http.Request, next http.Handler, deny func(http.ResponseWriter, *api.Error)) {
-	g := s.guard
-	caller, refusal := s.identify(r)
+	g, policy := s.guard, s.guard.auth.Policy()
+	caller, refusal := s.identify(r, policy)
 	limit := RefusedThrottle
 	if refusal == nil {
 		r = g.as(r, caller)
 		refusal, limit = g.auth.CountRequest(caller), RefusedRate
 	}
-	switch {
-	case refusal != nil:
+	if refusal != nil {
 		g.delayRefusal(w, r, refusal, limit)
 		deny(w, refusal.Err)
-	case caller.Token != "":
-		g.serveWhileValid(w, r, func() *api.Error { return g.auth.Recheck(caller.Token) }, next, deny)
-	default:
-		next.ServeHTTP(w, r)
+		return
 	}
+	check := policy.Rechecker(r, caller, false) // the pages have no endless streams
+	if cookies := s.cookies(r); len(cookies) == 1 {
+		check = g.auth.SessionRechecker(r, cookies[0].Value)
+	}
+	g.serveWhileValid(w, r, check, next, deny)
 }
 
-func (s *Sessions) identify(r *http.Request) (api.Caller, *auth.Refusal) {
-	policy := s.guard.auth.Policy()
+func (s *Sessions) identify(r *http.Request, policy *auth.Policy) (api.Caller, *auth.Refusal) {
 	switch cookies := s.cookies(r); len(cookies) {
 	case 0:
 		return policy.Authenticate(r)

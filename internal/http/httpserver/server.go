@@ -56,14 +56,17 @@ type API struct {
 	// Shared.Unavailable returns an error.
 	Health http.Handler
 	// AlwaysServe selects the requests that are served even while Shared.Unavailable returns an error.
-	// It may be nil.
+	// They must change nothing, because they are checked under auth.Policy.ForDiagnostics. It may be nil.
 	AlwaysServe func(*http.Request) bool
 	// NoBodyTimeout selects the requests whose body may pause indefinitely, because they hold no
 	// resources. It may be nil.
 	NoBodyTimeout func(*http.Request) bool
-	// Endless selects the streams that never end by themselves. They end when their user is removed or
-	// the password changes; other requests may finish. It may be nil.
+	// Endless selects the streams that never end by themselves, and so end when their client certificate
+	// expires. It may be nil.
 	Endless func(*http.Request) bool
+	// ChangesAccess selects the requests that may withdraw their own password or access token, and so get time
+	// to respond. The handler must read the whole body before it acts. It may be nil.
+	ChangesAccess func(*http.Request) bool
 	// AllowedOrigins lists the cross-origin web pages that may use the API (CORS). SkipOriginCheck
 	// leaves the rejection of other origins to the handler.
 	AllowedOrigins  []string

@@ -2,7 +2,9 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,6 +44,48 @@ func TestPasswordChangesEverywhereWithinTwoSeconds(t *testing.T) {
 				}
 			}
 			old = password
+		}
+	})
+}
+
+// A peer that has missed a change accepts the password on its disk only once it has found no leader.
+func TestStartingPeerRefusesAWithdrawnPassword(t *testing.T) {
+	slow.Test(t)
+	allowHost := func(_ int, c *config.Config) { c.AllowedHosts = []string{"restapi"} }
+	simulate(t, Options{Peers: 3, HTTP: true, ConfigurePeer: allowHost}, func(c *Cluster) {
+		driver, ctx := &modelDriver{cluster: c, transports: map[model.Peer]*http.Transport{}}, context.Background()
+		post := func(p *Peer, password, path, body string) error {
+			e := driver.Endpoint(model.Peer{Number: p.number, ID: p.ID})
+			r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.REST+path, strings.NewReader(body))
+			c.must(err)
+			r.SetBasicAuth("ann", password)
+			response, err := e.Transport.RoundTrip(r)
+			if err != nil {
+				return err
+			}
+			if response.Body.Close(); response.StatusCode != http.StatusOK {
+				return errors.New(response.Status)
+			}
+			return nil
+		}
+		leader, late := c.Leader(), c.Follower()
+		c.until("the first password is set", func() error { return post(leader, "", "/config", `{"set":{"http.users.ann":"old"}}`) })
+		late.Stop()
+		c.must(post(leader, "old", "/config", `{"set":{"http.users.ann":"new"}}`)) // it outlasts its own password
+		c.Isolate(late, true)
+		c.must(late.start())
+		time.Sleep(5 * time.Second)
+		if err := post(late, "old", "/token", ""); err == nil || !strings.HasPrefix(err.Error(), "503") {
+			t.Errorf("a starting peer answers the old password with %v", err)
+		}
+		time.Sleep(30 * time.Second)
+		if err := post(late, "old", "/token", ""); err != nil {
+			t.Errorf("a peer without a leader locks the operator out: %v", err)
+		}
+		c.Heal()
+		c.until("the new password works", func() error { return post(late, "new", "/token", "") })
+		if post(late, "old", "/token", "") == nil {
+			t.Error("the old password still works")
 		}
 	})
 }
