@@ -71,6 +71,8 @@ type PeerReport struct {
 	Settings map[string]string `json:",omitempty" codec:",omitempty"`
 	// Rotations is how many rotations of the cluster secret the peer has stored.
 	Rotations int `json:",omitempty" codec:",omitempty"`
+	// Secret identifies the cluster secret that the peer has stored. It is empty from older versions.
+	Secret string `json:",omitempty" codec:",omitempty"`
 	// SwarmKey is the fingerprint of the key of the embedded node's private swarm, if it has one.
 	SwarmKey string `json:",omitempty" codec:",omitempty"`
 	// Vitals are what the leader needs to decide whether the peer is sick. They are zero from older versions.

@@ -74,7 +74,8 @@ func (d *Daemon) report(ctx context.Context) api.PeerReport {
 	if n, ok := d.node.(interface{ Introduced() []string }); ok {
 		report.Introduced = n.Introduced()
 	}
-	report.Rotations, report.SwarmKey = d.secrets.Rotations(), d.swarmKey
+	report.Rotations, report.Secret = d.secrets.Stored()
+	report.SwarmKey = d.swarmKey
 	report.Stalls = new(d.tracker.Stalls())
 	tracked := d.tracker.Stats()
 	report.Workload = d.httpTraffic.Workload(tracked.Pins, tracked.Pinned)

@@ -18,7 +18,7 @@ import (
 // openSecrets builds what follows the cluster secret, and returns its operations.
 func (d *Daemon) openSecrets() []operation.Binding {
 	d.swarmKey = d.swarmKeyFingerprint()
-	d.secrets = &join.Secrets{Records: d.records(), Keys: d.keys, Membership: d.membership, Changed: func(secret []byte) {
+	d.secrets = &join.Secrets{Records: d.records(), Keys: d.keys, Membership: d.membership, CatchUp: d.awaitWrites, Changed: func(secret []byte) {
 		d.settings.SetSecret(secret)
 		if d.host != nil {
 			swarm.CloseGuests(d.host, d.trust)

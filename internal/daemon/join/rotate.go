@@ -68,7 +68,7 @@ func (r Rotator) rotate(ctx context.Context, given, request string) error {
 	if err != nil {
 		return err
 	}
-	entry, keys, err := r.Secrets.latest()
+	entry, keys, err := r.Secrets.confirmed(ctx)
 	switch at := indexOf(keys, next.swarmKey()); {
 	case err != nil:
 		return err
@@ -117,7 +117,7 @@ func (r Rotator) status(ctx context.Context) (status api.SecretStatus, err error
 	if err := r.Barrier(ctx); err != nil {
 		return status, err
 	}
-	entry, keys, err := r.Secrets.latest()
+	entry, keys, err := r.Secrets.confirmed(ctx)
 	if err != nil {
 		return status, err
 	}
@@ -128,8 +128,12 @@ func (r Rotator) status(ctx context.Context) (status api.SecretStatus, err error
 	status.Rotations, status.Rotated = len(keys)-1, entry.Value.At
 	for _, m := range members {
 		view, known := r.View(m.ID)
+		current := view.Report.Secret == reportedID(keys[len(keys)-1])
+		if view.Report.Secret == "" { // an earlier release only counts
+			current = view.Report.Rotations >= status.Rotations
+		}
 		status.Peers = append(status.Peers, api.PeerSecret{Peer: m.ID, Name: m.Name, Up: known && (view.State == api.PeerUp || view.State == api.PeerNodeDown),
-			Current: view.Report.Rotations >= status.Rotations, SwarmKey: view.Report.SwarmKey})
+			Current: current, SwarmKey: view.Report.SwarmKey})
 	}
 	slices.SortStableFunc(status.Peers, func(a, b api.PeerSecret) int { return cmp.Compare(a.Name, b.Name) })
 	status.DerivedKeys, err = r.DerivedKeys(ctx)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -27,7 +28,7 @@ func (r *registered) CreateToken(_ context.Context, req api.TokenRequest) error 
 
 func secretsOf(table records.Table, dir string, secret Secret) *Secrets {
 	of := datadir.Peer{Dir: dir, Cluster: datadir.ClusterInfo{Secret: secret.swarmKey()}}
-	return &Secrets{Records: table, Keys: swarm.NewKeyring(secret.swarmKey()), Changed: func([]byte) {},
+	return &Secrets{Records: table, Keys: swarm.NewKeyring(secret.swarmKey()), Changed: func([]byte) {}, CatchUp: func(context.Context) error { return nil },
 		Membership: NewMembership(of, true, slog.New(slog.DiscardHandler))}
 }
 
@@ -113,7 +114,7 @@ func TestNewPeerDoesNotReturnToAnOldSecret(t *testing.T) {
 	joined.Changed = func([]byte) { t.Error("the secret changed while the log was replayed") }
 	for _, next := range []Secret{{2}, {3}} {
 		mustRotate(t, r, next.String())
-		if err := joined.adopt(); err != nil {
+		if err := joined.adopt(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -130,14 +131,51 @@ func TestSecretIsUsedWhileItCannotBeStored(t *testing.T) {
 	r, dir := newRotator(t, Secret{1}), filepath.Join(t.TempDir(), "missing")
 	s := secretsOf(r.Secrets.Records, dir, Secret{1})
 	mustRotate(t, r, "")
-	if err := s.adopt(); err == nil || s.Rotations() != 0 || !bytes.Equal(s.Keys.Current(), r.Secrets.Current()) {
-		t.Errorf("without a directory: %v, with %d rotations reported and %d keys", err, s.Rotations(), len(s.Keys.All()))
+	if err := s.adopt(t.Context()); err == nil || rotationsOf(s) != 0 || !bytes.Equal(s.Keys.Current(), r.Secrets.Current()) {
+		t.Errorf("without a directory: %v, with %d rotations reported and %d keys", err, rotationsOf(s), len(s.Keys.All()))
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	err := s.adopt()
-	if info, _ := datadir.LoadClusterInfo(dir); err != nil || s.Rotations() != 1 || !bytes.Equal(info.Secret, s.Current()) {
+	err := s.adopt(t.Context())
+	if info, _ := datadir.LoadClusterInfo(dir); err != nil || rotationsOf(s) != 1 || !bytes.Equal(info.Secret, s.Current()) {
 		t.Errorf("with a directory: %v, stored %+v", err, info)
 	}
+}
+
+func rotationsOf(s *Secrets) int {
+	rotations, _ := s.Stored()
+	return rotations
+}
+
+// The other peers were rolled back past the rotation to secret 2, which one peer has kept.
+func TestRollbackPastARotation(t *testing.T) {
+	r, dir := newRotator(t, Secret{1}), t.TempDir()
+	third := secretsOf(r.Secrets.Records, dir, Secret{1})
+	third.Keys.Set([][]byte{Secret{1}.swarmKey(), Secret{2}.swarmKey()})
+	r.DerivedKeys = func(context.Context) ([]string, error) { return nil, nil }
+	r.View = func(peer.ID) (view api.PeerView, _ bool) {
+		view.Report.Rotations, view.Report.Secret = third.Stored()
+		return view, true
+	}
+	expect := func(when string, current bool, secrets ...Secret) {
+		t.Helper()
+		_ = third.adopt(t.Context()) // the stored keys show the outcome
+		info, _ := datadir.LoadClusterInfo(dir)
+		if !slices.EqualFunc(info.Keys(), secrets, func(key []byte, s Secret) bool { return bytes.Equal(key, s.swarmKey()) }) {
+			t.Errorf("%s: stored the keys %x", when, info.Keys())
+		}
+		if status, err := r.status(t.Context()); err != nil || status.Peers[0].Current != current {
+			t.Errorf("%s: %+v, %v", when, status, err)
+		}
+	}
+	expect("after the rollback", false, Secret{1}, Secret{2})
+	mustRotate(t, r, Secret{3}.String())
+	catchUp := third.CatchUp
+	third.CatchUp = func(context.Context) error { return api.Errorf(api.CodeNoLeader, "no leader") }
+	expect("while its pinset may be the stale one", false, Secret{1}, Secret{2})
+	third.CatchUp = catchUp
+	expect("after a rotation", true, Secret{1}, Secret{2}, Secret{3})
+	mustRotate(t, r, Secret{4}.String())
+	expect("after another", true, Secret{1}, Secret{3}, Secret{2}, Secret{4})
 }

@@ -49,6 +49,7 @@ type keyedConn struct {
 
 	detection sync.Once
 	remote    []byte // the other end's key; nil if it is not among keys
+	foreign   bool   // the other end has greeted with a key that is not among keys
 	failure   error  // of the detection
 	unread    []byte // what the detection has read and Read has not returned yet
 
@@ -60,6 +61,7 @@ func (c *keyedConn) detect() {
 		var hello [helloBytes]byte
 		if _, c.failure = io.ReadFull(c.Conn, hello[:]); c.failure == nil {
 			c.remote, c.unread = keyOf(hello, c.keys), hello[:]
+			c.foreign = c.remote == nil
 		}
 	})
 }

@@ -31,7 +31,7 @@ func (u keyedUpgrader) wrap(raw manet.Conn) *keyedConn {
 	return &keyedConn{Conn: raw, ring: u.ring, fixed: u.fixed, keys: u.ring.All()}
 }
 
-// behindError reports that a listener has answered with a retired key.
+// behindError reports that a listener lacks the key that was offered, and names a retired one to try.
 type behindError struct{ key []byte }
 
 func (behindError) Error() string { return "the peer has not received the current cluster secret yet" }
@@ -49,6 +49,10 @@ func (u keyedUpgrader) Upgrade(ctx context.Context, t transport.Transport, raw m
 	upgraded, err := u.Upgrader.Upgrade(ctx, t, conn, dir, id, scope)
 	if err != nil && conn.remote != nil && !bytes.Equal(conn.remote, conn.offered) {
 		return nil, behindError{conn.remote}
+	}
+	// After a rollback past a rotation, each end may lack the other's current key. All members have the first.
+	if err != nil && conn.foreign && !bytes.Equal(conn.offered, conn.keys[0]) {
+		return nil, behindError{conn.keys[0]}
 	}
 	return upgraded, err
 }

@@ -175,3 +175,20 @@ func FuzzConversion(f *testing.F) {
 		}
 	})
 }
+
+// Some peers were rolled back past a rotation and have rotated again.
+func TestForkedKeyringsConnectOnlyMembers(t *testing.T) {
+	first := newSecret()
+	for _, lists := range []struct{ dialer, listener bool }{{true, true}, {true, false}, {false, true}} {
+		a, b := openKeyed(t, first, newSecret()), openKeyed(t, first, newSecret())
+		if lists.dialer {
+			a.admit(b)
+		}
+		if lists.listener {
+			b.admit(a)
+		}
+		if got := reaches(t, a, b); got != (lists.dialer && lists.listener) {
+			t.Errorf("who lists the other: %+v; connected: %t", lists, got)
+		}
+	}
+}
