@@ -77,25 +77,38 @@ func (t *duplicateDetector) observe(report api.PeerReport, now time.Time, silent
 	return duplicate
 }
 
-// leaderless is a period in which a peer without a leader keeps asking whether it is still a member.
-type leaderless struct{ since, last time.Time }
+// leaderless is a period in which a peer without a leader keeps asking whether it is still a member. A change of
+// the leader ends it, because a single process then both asks and reports.
+type leaderless struct {
+	since, last   time.Time
+	leaderChanged <-chan struct{}
+}
+
+func (l leaderless) ended(now time.Time) bool {
+	select {
+	case <-l.leaderChanged:
+		return true
+	default:
+		return now.Sub(l.last) >= leaderlessGap
+	}
+}
 
 // Leaderless records that a peer queried its membership, as peers do when they have no leader. If
 // the leader keeps receiving reports under that ID meanwhile, two processes share the identity, and
 // this peer's next report says so. This finds a duplicate that the leader never talks to.
 func (m *Monitor) Leaderless(id peer.ID) {
 	view, _ := m.Lookup(id)
-	now := time.Now()
+	now, leaderChanged := time.Now(), m.deps.LeaderChanged()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	maps.DeleteFunc(m.leaderless, func(_ peer.ID, l leaderless) bool { return now.Sub(l.last) >= leaderlessGap })
+	maps.DeleteFunc(m.leaderless, func(_ peer.ID, l leaderless) bool { return l.ended(now) })
 	if view.State != api.PeerUp {
 		delete(m.leaderless, id)
 		return
 	}
 	l, again := m.leaderless[id]
 	if !again {
-		l.since = now
+		l.since, l.leaderChanged = now, leaderChanged
 	}
 	l.last = now
 	m.leaderless[id] = l
@@ -107,7 +120,7 @@ func (m *Monitor) doubled() []peer.ID {
 	defer m.mu.Unlock()
 	var found []peer.ID
 	for id, l := range m.leaderless {
-		if l.last.Sub(l.since) >= leaderlessUp && time.Since(l.last) < leaderlessGap {
+		if l.last.Sub(l.since) >= leaderlessUp && !l.ended(time.Now()) {
 			found = append(found, id)
 		}
 	}

@@ -107,3 +107,26 @@ func TestRestartIsNoDuplicate(t *testing.T) {
 		}
 	})
 }
+
+// While leaders come and go, one process both reports and asks for its membership.
+func TestChangingLeadersMakeNoDuplicate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNet(t, "a", "b", "c")
+		n.do(func() { n.leader = "a" })
+		changed := make(chan struct{})
+		n.monitors["c"].deps.LeaderChanged = func() (current <-chan struct{}) {
+			n.do(func() { current = changed })
+			return current
+		}
+		defer n.run()()
+		n.after(time.Minute)
+		for range 30 {
+			n.monitors["c"].Leaderless("b")
+			n.after(2 * time.Second)
+			n.do(func() { close(changed); changed = make(chan struct{}) })
+		}
+		if n.seesDuplicate("a", "b") {
+			t.Error("the peer is taken for two")
+		}
+	})
+}
