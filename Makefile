@@ -86,8 +86,8 @@ release-check: ## the API, data and clients of earlier releases against this tre
 busy: ## three real peers and all cores at full load for D; reports how often the leader changed
 	BUSY=$(D) go test -tags e2e -count 1 -timeout 0 -v -run '^TestBusyPeers$$' ./test/e2e
 
-sim: ## N simulated clusters, beginning with seed SEED
-	SLOW=1 SIM_SEED=$(SEED) SIM_RUNS=$(N) go test -count 1 -timeout 60m ./internal/testing/sim
+sim: ## all scripted scenarios of the simulation, with seed SEED
+	SLOW=1 SIM_SEED=$(SEED) go test -count 1 -timeout 60m -skip '^Test(Combined|SameInEveryForm|Isolated)$$' ./internal/testing/sim
 
 combined: ## the combined test on N simulated clusters, beginning with seed SEED
 	SIM_SEED=$(SEED) SIM_RUNS=$(N) go test -count 1 -timeout 0 -v -run '^TestCombined$$' ./internal/testing/sim

@@ -36,7 +36,8 @@ func (c Coverage) Missing(faults []string) []string {
 	for _, name := range faults {
 		wanted[faultPrefix+name] = true
 	}
-	for _, name := range []string{"exact usage", "denied read", "survives N", "survives a zone", "best layout", "expendable zone", "empty disks"} {
+	for _, name := range []string{"exact usage", "denied read", "survives N", "survives a zone", "best layout", "expendable zone", "empty disks",
+		"full disks", "open upload"} {
 		wanted[checkPrefix+name] = true
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(wanted)), func(name string) bool { return c[name] > 0 })

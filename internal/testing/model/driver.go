@@ -59,6 +59,37 @@ type Machines interface {
 	Rot(p Peer, seed uint64) []cid.Cid
 }
 
+// Storage is the optional part of a Driver that changes a peer's files. Without it, the steps that need it are left out.
+type Storage interface {
+	// CopyStores copies all stores of a peer at one instant. putBack replaces one of them while the peer is stopped.
+	CopyStores(Peer) (putBack func(Store))
+	// EmptyStore leaves an empty directory in the place of a stopped peer's store.
+	EmptyStore(Peer, Store)
+	// LimitSpace shrinks the peer's disks until they have room for so many more bytes of blocks. What is then removed
+	// from them makes room. The limit outlasts Heal.
+	LimitSpace(p Peer, room int) (lift func())
+}
+
+// Racer is the optional part of a Driver that the step race needs.
+type Racer interface {
+	// Race has several clients pin, unpin and read RaceKeys CIDs in a namespace until beside returns, which must leave
+	// the cluster without faults. The driver checks that the requests are linearizable, and never exceed the quota.
+	Race(namespace string, beside func())
+}
+
+// RaceKeys is the number of CIDs for which the clients of a race compete. They share no block with an item.
+const RaceKeys = 5
+
+// Store is a directory of a peer that may have a file system of its own.
+type Store string
+
+// The stores.
+const (
+	Repository Store = "repository" // ipfs/, with the database
+	Database   Store = "database"   // ipfs/pebbleds
+	LastDisk   Store = "disk"       // of ipfs.disks
+)
+
 // PacketLoss is the fraction of its packets that a lossy peer loses.
 const PacketLoss = 0.2
 

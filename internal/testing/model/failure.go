@@ -23,6 +23,7 @@ const (
 	Refused     Violation = "refused"     // a valid request is refused
 	Permitted   Violation = "permitted"   // a request that must be refused succeeds
 	Unavailable Violation = "unavailable" // a request, GC or drain does not end
+	Unordered   Violation = "unordered"   // no order of concurrent requests explains their answers
 	Different   Violation = "different"   // users see something else than in the first run of a property
 )
 

@@ -27,7 +27,8 @@ type kind struct {
 
 func kinds() []kind {
 	return slices.Concat(pinKinds(), uploadKinds(), serviceKinds(), trashKinds(), siteKinds(), followKinds(), tenantKinds(),
-		takedownKinds(), settingKinds(), trafficKinds(), savingKinds(), peerKinds(), secretKinds(), lossKinds(), outageKinds(), checkKinds())
+		takedownKinds(), settingKinds(), trafficKinds(), savingKinds(), peerKinds(), secretKinds(), lossKinds(), outageKinds(), checkKinds(),
+		storeKinds(), spaceKinds(), overlapKinds(), absenceKinds())
 }
 
 func kindOf(name string) (kind, bool) {
@@ -151,7 +152,7 @@ func (g generator) stepOf(k kind, last *Step) (_ Step, possible bool) {
 		if k.draw != nil {
 			k.draw(g, &s)
 		}
-		if g.expire(time.Now()); g.admits(&s) && (k.possible == nil || k.possible(g.run, s)) {
+		if g.expire(g.now()); g.admits(&s) && (k.possible == nil || k.possible(g.run, s)) {
 			if last.Kind = s.Kind; s.Item != "" {
 				*last = subject
 			}

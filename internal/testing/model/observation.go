@@ -107,8 +107,8 @@ func (r *run) compare(s Step) bool {
 // awaitExpiries waits for the end of the compared claims that have a short life.
 func (r *run) awaitExpiries() {
 	for _, id := range r.ids(func(id claimID, _ claim) bool { return slices.Contains(r.variant.namespaces, id.namespace) }) {
-		if until := r.claims[id].until; !until.IsZero() && time.Until(until) < time.Minute {
-			time.Sleep(time.Until(until.Add(expiryMargin)))
+		if until := r.claims[id].until; !until.IsZero() && until.Sub(r.now()) < time.Minute {
+			time.Sleep(until.Add(expiryMargin).Sub(r.now()))
 		}
 	}
 }

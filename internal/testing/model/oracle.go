@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -114,7 +115,7 @@ func (l listing) has(c api.Cid, direct, trashed bool) bool {
 // on its way, and is returned.
 func (r *run) checkNamespace(namespace string) *Failure {
 	l := r.list(namespace)
-	r.expire(time.Now())
+	r.expire(r.now())
 	for _, id := range r.ids(func(id claimID, _ claim) bool { return id.namespace == namespace && !id.is(byFiles) }) {
 		c, root := r.claims[id], r.pool[id.item].cid()
 		if !c.doubt && !l.has(root, c.direct, id.trashed) && !(c.replaced && l.has(root, c.direct, false)) {
@@ -143,7 +144,7 @@ func (r *run) checkNamespace(namespace string) *Failure {
 // staying narrows a match to the claims that need not be gone yet.
 func (r *run) staying(match func(claimID, claim) bool) func(claimID, claim) bool {
 	return func(id claimID, c claim) bool {
-		expired := !c.goneAt.IsZero() && time.Now().After(c.goneAt)
+		expired := !c.goneAt.IsZero() && r.now().After(c.goneAt)
 		// The replacement of a pin on every peer waits for one that is down.
 		waits := len(r.dead) > 0 && (r.pinsEverywhere(id.namespace, id.item) || r.pinsEverywhere(id.namespace, c.successor.item))
 		return match(id, c) && !expired && (!r.claims[c.successor].stored() || r.lacksPeers(c.successor.item) || waits)
@@ -272,7 +273,7 @@ const stripeWait = time.Hour
 func (r *run) checkSafety(safety map[claimID]int) *Failure {
 	for _, id := range r.ids(r.hasStatus) {
 		rep := r.report(id)
-		r.expire(time.Now())
+		r.expire(r.now())
 		c := r.claims[id]
 		if c.doubt || !c.stored() && (rep.survives < 0 || rep.converting) {
 			continue
@@ -304,7 +305,7 @@ func (r *run) checkSafety(safety map[claimID]int) *Failure {
 
 // scrub has the peers read all that they hold, and then reads the rotten blocks that no pin needs.
 func (r *run) scrub() {
-	began := time.Now()
+	began := r.now()
 	time.Sleep(time.Second)
 	r.insist(func(ctx context.Context) error { return ignore(r.admin("").Scrub(ctx, api.ScrubRequest{Start: true})) })
 	r.await(func() *Failure {
@@ -328,9 +329,9 @@ func (r *run) scrub() {
 	r.unnoticed = false
 }
 
-// collectGarbage runs GC on every peer. It must complete unless a pin may be waiting for lost content.
+// collectGarbage runs GC on every peer. It must complete unless content is lost, and a member is gone or GC meets that loss.
 func (r *run) collectGarbage() {
-	if !r.allStored() {
+	if !r.allStored() && len(r.dead) > 0 {
 		r.gc(r.step)
 		return
 	}
@@ -339,7 +340,7 @@ func (r *run) collectGarbage() {
 		result := r.gcEverywhere()
 		for _, p := range r.live {
 			if gc, ran := result.PeerMap[p.ID.String()]; !ran || gc.Error != "" {
-				if r.hasLostTree() {
+				if r.hasLostTree() || !r.allStored() && stopsAtLostBlocks(gc.Error) {
 					return nil
 				}
 				return r.failure(Unavailable, claimID{}, "GC fails on peer%d: %s", p.Number, gc.Error)
@@ -347,6 +348,13 @@ func (r *run) collectGarbage() {
 		}
 		return nil
 	})
+}
+
+// stopsAtLostBlocks reports whether a GC has stopped, as designed, for blocks that a peer had and cannot get back.
+// The API gives only the text of the error.
+func stopsAtLostBlocks(text string) bool {
+	return slices.ContainsFunc([]string{"the blocks in use cannot be determined", "a live block in it is unreadable", "the block database"},
+		func(cause string) bool { return strings.Contains(text, cause) })
 }
 
 // gcEverywhere returns the result of a GC, or none if the request fails. The peers take turns, and each may wait.

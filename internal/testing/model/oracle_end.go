@@ -3,9 +3,7 @@ package model
 import (
 	"context"
 	"maps"
-	"net/url"
 	"slices"
-	"time"
 
 	"github.com/ipfs/go-cid"
 
@@ -21,7 +19,7 @@ func (r *run) finish() {
 	r.removeEverything()
 	r.dead = slices.DeleteFunc(r.dead, func(p Peer) bool { return len(r.saved.snapshots) > 0 && r.remove(p, true) })
 	for _, name := range slices.Sorted(maps.Keys(r.saved.snapshots)) {
-		r.step, r.began = Step{Kind: "last restore", Name: name}, time.Now()
+		r.step, r.began = Step{Kind: "last restore", Name: name}, r.now()
 		r.notef("%s", describe(r.step))
 		r.restore(Step{Name: name})
 		r.setUp()
@@ -59,12 +57,8 @@ func (r *run) removeEverything() {
 		r.insist(func(ctx context.Context) error { return absent(r.admin("").RemoveFollow(ctx, follow.Name, false)) })
 	}
 	for _, p := range r.live {
-		for _, name := range r.Items {
-			if r.has(files) {
-				r.insist(func(ctx context.Context) error {
-					return ignore(r.ipfs(ctx, r.driver.Endpoint(p), Step{}, "files/rm", url.Values{"arg": {"/" + name}, "force": {"true"}}, nil))
-				})
-			}
+		if r.has(files) {
+			r.removeFiles(p, r.Items...)
 		}
 	}
 	r.checkTrees()
@@ -73,6 +67,7 @@ func (r *run) removeEverything() {
 	clear(r.unpinned)
 	r.await(func() *Failure {
 		r.unpinDefault()
+		r.removeNodePins()
 		return r.checkEmpty()
 	})
 	r.result.Reached[checkPrefix+"empty disks"]++

@@ -148,7 +148,7 @@ func (r *run) probe() {
 	if len(victims) == 0 || len(left) == 0 {
 		return
 	}
-	if r.expire(time.Now()); !r.isReadable(id) {
+	if r.expire(r.now()); !r.isReadable(id) {
 		return
 	}
 	r.notef("  %s %s: without %v", id, check, victims)
@@ -169,7 +169,7 @@ func (r *run) probe() {
 // other hides its failure.
 func (r *run) readThrough(p Peer, id claimID) (err error) {
 	for began := time.Now(); ; time.Sleep(2 * time.Second) {
-		if r.expire(time.Now()); !r.isReadable(id) {
+		if r.expire(r.now()); !r.isReadable(id) {
 			return nil
 		}
 		if time.Since(began) > 2*requestTimeout {

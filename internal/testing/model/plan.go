@@ -30,6 +30,9 @@ type Setup struct {
 	Length     int    // number of steps to generate
 	Topology
 
+	// ClockOffset is how far the wall clocks of all peers and clients are ahead of time.Now.
+	ClockOffset time.Duration `json:",omitempty"`
+
 	Features   []Feature `json:",omitempty"`
 	Items      []string  `json:",omitempty"` // the part of the pool that the steps use
 	Namespaces []string  // those in which the steps write
@@ -59,22 +62,54 @@ const (
 	faults    Feature = "faults"
 	losses    Feature = "losses"    // permanent, within what was promised
 	disasters Feature = "disasters" // losses beyond that, and pins of content that no node has
+
+	stores   Feature = "stores"   // a store of a peer is absent, or goes back in time
+	space    Feature = "space"    // the disks fill
+	overlaps Feature = "overlaps" // requests of several clients at once
+	absences Feature = "absences" // outages that pass the cluster's timers
 )
 
 // chances has the percentage of seeds that enable each feature. Few features at once make it likely that a
 // sequence of particular steps occurs, and every combination has some seeds.
-var chances = []struct {
-	Feature
-	percent int
-}{
+var chances = []featureChance{
 	{forms, 65}, {lifetimes, 30}, {trash, 30}, {apis, 25}, {syncs, 20}, {names, 15}, {follows, 20}, {files, 15},
 	{denials, 15}, {exports, 30}, {backups, 35}, {tenants, 15}, {moves, 25}, {faults, 45}, {losses, 45}, {disasters, 25},
 }
 
+// rareChances is the same for the features that no property uses, most of which cost much simulated time.
+var rareChances = []featureChance{
+	{stores, 8},
+	{space, 6},
+	{overlaps, 15},
+	{absences, 5},
+}
+
+type featureChance struct {
+	Feature
+	percent int
+}
+
+func (s *Setup) drawFeatures(rng *rand.Rand, from []featureChance) {
+	for _, chance := range from {
+		if rng.IntN(100) < chance.percent {
+			s.Features = append(s.Features, chance.Feature)
+		}
+	}
+}
+
 // NewPlan returns the plan of a seed.
 func NewPlan(seed uint64) Plan {
-	s := newSetup(seed)
+	s, rng := newSetup(seed), rand.New(rand.NewPCG(seed, 11))
+	if s.drawFeatures(rng, rareChances); s.has(stores) && !s.has(files) && rng.IntN(2) == 0 {
+		s.Features = append(s.Features, files) // the root of MFS is in the database
+	}
 	s.drawTopology(rand.New(rand.NewPCG(seed, 10)))
+	if clocks := rand.New(rand.NewPCG(seed, 12)); clocks.IntN(10) == 0 {
+		s.ClockOffset = 72 * time.Hour
+		if clocks.IntN(2) == 0 && !s.has(follows) { // by time.Now, which boxo reads, a followed record would be expired
+			s.ClockOffset = -s.ClockOffset
+		}
+	}
 	return Plan{Setup: s}
 }
 
@@ -82,12 +117,7 @@ func newSetup(seed uint64) Setup {
 	rng := rand.New(rand.NewPCG(seed, 0x5e7))
 	s := Setup{Seed: seed, Peers: oneOf(rng, 3, 4, 4, 4, 5, 5, 6), Zones: oneOf(rng, 0, 0, 2, 3), Disks: oneOf(rng, 0, 0, 2, 3),
 		FetchRate: oneOf[uint64](rng, 0, 64<<10), ChunkBytes: 32 << 10, Length: 40}
-	for _, chance := range chances {
-		if rng.IntN(100) < chance.percent {
-			s.Features = append(s.Features, chance.Feature)
-		}
-	}
-	if s.has(disasters) && !s.has(losses) {
+	if s.drawFeatures(rng, chances); s.has(disasters) && !s.has(losses) {
 		s.Features = append(s.Features, losses)
 	}
 	s.Items = someOf(rng, itemNames, 1+rng.IntN(4))
@@ -101,9 +131,9 @@ func newSetup(seed uint64) Setup {
 	return s
 }
 
-// Enables reports whether the setup has all the features.
+// Enables reports whether the setup has all the features. A ClockOffset counts as the feature "clocks".
 func (s Setup) Enables(features []string) bool {
-	return !slices.ContainsFunc(features, func(f string) bool { return !s.has(Feature(f)) })
+	return !slices.ContainsFunc(features, func(f string) bool { return !s.has(Feature(f)) && (f != "clocks" || s.ClockOffset == 0) })
 }
 
 func (s Setup) has(f Feature) bool { return f == "" || slices.Contains(s.Features, f) }
@@ -115,7 +145,7 @@ type Step struct {
 	By        actor  `json:",omitempty"`
 	Item      string `json:",omitempty"`
 	Old       string `json:",omitempty"` // the item that Item replaces or updates
-	Name      string `json:",omitempty"` // of a sync, an IPNS name, a request, an export or a snapshot; what is sick
+	Name      string `json:",omitempty"` // of a sync, an IPNS name, a request, an export or a snapshot; what is sick or absent
 	Peer      int    `json:",omitempty"`
 	Count     int    `json:",omitempty"`
 

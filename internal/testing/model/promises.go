@@ -21,12 +21,16 @@ type promises struct {
 	unpinned map[string]bool
 	losses   int // since the cluster was last seen to be repaired
 	serial   int
+	offset   time.Duration // Setup.ClockOffset
 }
 
-func newPromises(p pool) *promises {
+func newPromises(p pool, offset time.Duration) *promises {
 	return &promises{pool: p, claims: map[claimID]claim{}, trash: map[string]time.Duration{}, coded: map[string]bool{},
-		denied: map[string]bool{}, unpinned: map[string]bool{}}
+		denied: map[string]bool{}, unpinned: map[string]bool{}, offset: offset}
 }
+
+// now returns the time on the wall clocks of the peers and their clients.
+func (m *promises) now() time.Time { return time.Now().Add(m.offset) }
 
 // ids returns the claims that match, in a fixed order.
 func (m *promises) ids(match func(claimID, claim) bool) (ids []claimID) {
@@ -290,6 +294,9 @@ func mergeEntries(old, next claim) claim {
 		c.direct, c.until, c.source, c.spare, c.replaced = old.direct, old.until, old.source, min(old.spare, c.survives), old.replaced
 	default:
 		c.direct, c.until, c.source, c.spare, c.replaced = next.direct, next.until, next.source, min(next.spare, c.survives), next.replaced
+	}
+	if next.doubt && !old.doubt && (old.direct || !next.direct) { // it may have replaced the old one
+		c.until = earlier(old.until, next.until)
 	}
 	c.doubt = old.doubt && next.doubt
 	return c

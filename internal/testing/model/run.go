@@ -20,6 +20,8 @@ type Options struct {
 	Patience time.Duration
 	// TempDir is an empty directory for the cache of backups.
 	TempDir string
+	// SimulatedTime allows steps that wait for hours, and Setup.ClockOffset.
+	SimulatedTime bool
 }
 
 // Result is the outcome of a run.
@@ -59,6 +61,8 @@ type run struct {
 	unnoticed  bool               // a disk has lost something that only a scrub finds
 	rotten     map[Peer][]cid.Cid // blocks that no read may have met yet
 
+	copied *storeCopy // nil if there is none to put back
+
 	clients  map[login]*client.Client
 	tokens   map[string]map[actor]api.Token
 	offered  map[string]bool    // the items outside the cluster
@@ -73,7 +77,10 @@ type run struct {
 
 // Run carries out a plan, and stops at the first violation.
 func Run(driver Driver, plan Plan, options Options) (result Result) {
-	r := &run{Setup: plan.Setup, options: options, driver: driver, promises: newPromises(newPool(plan.Seed, plan.ChunkBytes)),
+	if !options.SimulatedTime {
+		plan.ClockOffset = 0 // real processes read the system clock
+	}
+	r := &run{Setup: plan.Setup, options: options, driver: driver, promises: newPromises(newPool(plan.Seed, plan.ChunkBytes), plan.ClockOffset),
 		result:  Result{Plan: Plan{Setup: plan.Setup, Steps: []Step{}}, Reached: Coverage{}, seen: map[uint64]observation{}},
 		variant: plan.variant, unsure: map[claimID]bool{}, rng: rand.New(rand.NewPCG(plan.Seed, 0)),
 		live: driver.Peers(), lostDisks: map[int]int{}, rotten: map[Peer][]cid.Cid{}, tokens: map[string]map[actor]api.Token{},
@@ -105,10 +112,10 @@ func Run(driver Driver, plan Plan, options Options) (result Result) {
 // perform carries out a step, unless the model is in a state in which it means nothing.
 func (r *run) perform(s Step) (performed bool) {
 	k, _ := kindOf(s.Kind)
-	if r.expire(time.Now()); k.possible != nil && !k.possible(r, s) {
+	if r.expire(r.now()); k.possible != nil && !k.possible(r, s) {
 		return false
 	}
-	r.step, r.began, r.rng, r.answers = s, time.Now(), rand.New(rand.NewPCG(s.Seed, 1)), answers{}
+	r.step, r.began, r.rng, r.answers = s, r.now(), rand.New(rand.NewPCG(s.Seed, 1)), answers{}
 	r.result.Plan.Steps = append(r.result.Plan.Steps, s)
 	r.notef("%s", describe(s))
 	if s.Fault != "" {
@@ -139,13 +146,23 @@ func (r *run) machines() Machines {
 	return r.driver
 }
 
+// taken counts the steps of a kind that the run has begun.
+func (r *run) taken(kind string) (n int) {
+	for _, s := range r.result.Plan.Steps {
+		if s.Kind == kind {
+			n++
+		}
+	}
+	return n
+}
+
 // heal ends the faults, and waits until every peer has a leader and the latest pinset.
 func (r *run) heal() {
 	if !r.faulty {
 		return
 	}
 	r.machines().Heal()
-	r.faulty, r.healed = false, time.Now()
+	r.faulty, r.healed = false, r.now()
 	r.catchUp()
 }
 
@@ -212,7 +229,7 @@ func (r *run) send(do func(context.Context) error) (unsure bool, err error) {
 // write sends a request and applies its outcome to the model. It reports whether the cluster acknowledged it.
 func (r *run) write(do func(context.Context) error, apply func()) bool {
 	unsure, err := r.send(do)
-	switch r.expire(time.Now()); {
+	switch r.expire(r.now()); {
 	case err == nil:
 		apply()
 		r.result.Reached[stepPrefix+r.step.Kind]++
@@ -233,7 +250,7 @@ func (r *run) insist(do func(context.Context) error) {
 func (r *run) await(check func() *Failure) {
 	began := time.Now()
 	for {
-		r.expire(time.Now())
+		r.expire(r.now())
 		failure := check()
 		if failure == nil {
 			return

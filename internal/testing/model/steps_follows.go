@@ -27,7 +27,7 @@ func followKinds() []kind {
 		{name: "withdraw site", feature: follows, weight: 1, perform: (*run).withdrawSite, draw: func(g generator, s *Step) {
 			clusterWide(g, s)
 			s.Force = g.chance(50) // with the namespace
-		}},
+		}, possible: func(r *run, _ Step) bool { return r.ClockOffset == 0 }}, // boxo checks a record's validity against time.Now
 	}
 }
 
@@ -106,7 +106,7 @@ func (r *run) awaitVersion(namespace string) {
 		}
 		return nil
 	})
-	r.promises.write(request{claimID: id, want: claim{copies: 2, survives: 1}, mayUnpin: true, offered: true, peers: len(r.live)}, time.Now())
+	r.promises.write(request{claimID: id, want: claim{copies: 2, survives: 1}, mayUnpin: true, offered: true, peers: len(r.live)}, r.now())
 	r.offered[id.item] = true
 }
 

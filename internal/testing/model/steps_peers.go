@@ -210,7 +210,7 @@ func (r *run) lead(s Step) {
 // half of the cases the peer stays away during the next steps.
 func (r *run) reboot(s Step) {
 	r.heal()
-	time.Sleep(time.Until(r.healed.Add(5 * time.Second))) // until the peers see each other as up
+	time.Sleep(r.healed.Add(5 * time.Second).Sub(r.now())) // until the peers see each other as up
 	p, _ := r.peer(s.Peer)
 	via := r.live[slices.IndexFunc(r.live, func(other Peer) bool { return other != p })]
 	end := time.Now().Add(Grace)

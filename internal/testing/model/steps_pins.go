@@ -55,7 +55,7 @@ const smallestShard = 64 << 10
 
 // prepare returns the options of a step, and its request for the model.
 func (r *run) prepare(s Step) (api.PinOptions, request) {
-	req := request{claimID: s.id(), want: claimOf(s, time.Now()), namesCopies: s.Max != 0 || s.code() != "",
+	req := request{claimID: s.id(), want: claimOf(s, r.now()), namesCopies: s.Max != 0 || s.code() != "",
 		mayUnpin: s.By != uploader, force: s.Force, offered: s.Outside, calm: !r.shaken && len(r.dead)+len(r.draining)+r.losses == 0}
 	o := api.PinOptions{Mode: api.ModeRecursive, ReplicationFactorMin: s.Min, ReplicationFactorMax: s.Max, Protect: s.Protect,
 		ExpireAt: req.want.until, Shard: s.Form == "shards", Erasure: s.code()}
@@ -192,7 +192,7 @@ func (r *run) bulk(s Step) {
 	})
 	old := s
 	old.Item = s.Old
-	r.expire(time.Now())
+	r.expire(r.now())
 	for i, apply := range []func(){func() { r.record(req) }, func() { r.unpinAll(old) }} {
 		switch {
 		case unsure: // the lines may have been applied in another order
@@ -231,7 +231,7 @@ func mayUnpinAll(r *run, s Step) bool {
 // once sends a command that fails if it is repeated after it has taken effect.
 func (r *run) once(do func(context.Context) error, apply func()) {
 	err := attempt(do)
-	if r.expire(time.Now()); err == nil {
+	if r.expire(r.now()); err == nil {
 		apply()
 		r.result.Reached[stepPrefix+r.step.Kind]++
 		return

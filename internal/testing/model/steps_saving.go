@@ -75,7 +75,7 @@ func savingKinds() []kind {
 
 // state returns the claims that something which is saved now may have, or must have.
 func (r *run) state() map[claimID]claim {
-	r.expire(time.Now())
+	r.expire(r.now())
 	claims := maps.Clone(r.claims)
 	maps.DeleteFunc(claims, func(id claimID, _ claim) bool { return id.is(byFiles) })
 	return claims
@@ -106,12 +106,12 @@ func (r *run) importExport(s Step) {
 
 // revive records that saved claims are back. With overwrite, existing ones may get their saved options.
 func (r *run) revive(state savedState, overwrite bool) {
-	r.expire(time.Now())
+	r.expire(r.now())
 	r.preserveKept(state)
 	next := map[claimID]claim{}
 	for id, c := range state.claims {
 		live, exists := r.claims[id]
-		c.zoned, c.doubt = false, c.doubt || !c.until.IsZero() && time.Now().Add(expiryMargin).After(c.until)
+		c.zoned, c.doubt = false, c.doubt || !c.until.IsZero() && r.now().Add(expiryMargin).After(c.until)
 		managed := id.is(byName) || id.is(byFollow)
 		c.doubt = c.doubt || managed || c.replaced || r.denied[id.item]
 		r.mixForms(id, &c)
@@ -156,7 +156,7 @@ func (r *run) revive(state savedState, overwrite bool) {
 // discardUnlessKept allows for an entry of the trash that a revived claim may become.
 func (r *run) discardUnlessKept(id claimID, c claim) {
 	if _, exists := r.claims[id.inTrash(true)]; !exists {
-		r.discard(id, c, time.Now(), true)
+		r.discard(id, c, r.now(), true)
 	}
 }
 
@@ -185,7 +185,7 @@ func (s saved) withSecrets() archive.BackupOptions {
 }
 
 func (r *run) openTarget(ctx context.Context, t target.Target) (*archive.Archive, error) {
-	return archive.Open(ctx, t, archive.Options{Cache: r.options.TempDir, Create: true})
+	return archive.Open(ctx, t, archive.Options{Cache: r.options.TempDir, Create: true, Now: r.now})
 }
 
 // backup repeats the run, as the manual advises, until it has all that is stored.
@@ -278,7 +278,7 @@ func (r *run) restore(s Step) {
 	r.checkOnlyAdds(s, before)
 	r.promiseTrees(trees)
 	for _, id := range slices.SortedFunc(maps.Keys(state.claims), compareIDs) {
-		wasDirect := state.claims[id].direct
+		wasDirect, until := state.claims[id].direct, state.claims[id].until
 		if id.is(byKeeping) && !id.trashed && r.sites.followers[id.namespace] { // see adoptKept
 			id.key = byFollow
 		}
@@ -298,8 +298,9 @@ func (r *run) restore(s Step) {
 		if i := slices.IndexFunc(failures, func(f api.RestoreFailure) bool { return f.Cid == r.pool[id.item].cid() }); i >= 0 && !c.doubt {
 			r.fail(Unrestored, id, "%s is complete in the snapshot, and is not restored: %s", id, failures[i].Message)
 		}
-		// The restore trusts holders that report their copy as complete.
-		if c.source == nowhere && !r.unnoticed && !wasDirect {
+		// The restore skips expired pins, and trusts holders that report their copy as complete.
+		expired := !until.IsZero() && r.now().After(until.Add(-expiryMargin))
+		if c.source == nowhere && !r.unnoticed && !wasDirect && !expired {
 			c.source, c.spare = linked, 0
 			r.claims[id] = c
 		}
@@ -317,7 +318,7 @@ func (r *run) sendSnapshot(ctx context.Context, from target.Target, snapshot api
 		return nil, fmt.Errorf("open the snapshot: %w", err)
 	}
 	defer reader.Close()
-	o.SkipTokens, o.Identities, o.WaitTimeout = true, []age.Identity{r.saved.key}, time.Minute
+	o.SkipTokens, o.Identities, o.WaitTimeout, o.Now = true, []age.Identity{r.saved.key}, time.Minute, r.now()
 	o.Log, o.Failure = io.Discard, func(f api.RestoreFailure) { failures = append(failures, f) }
 	_, err = restore.Run(ctx, reader, r.admin(api.AllNamespaces), o)
 	if errors.Is(err, restore.ErrWaitTimeout) { // the checks wait longer

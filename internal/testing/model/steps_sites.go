@@ -43,9 +43,9 @@ func siteKinds() []kind {
 		{name: "remove name", feature: names, weight: 1, routes: []string{"DELETE /owned-names/{label}"}, draw: drawName,
 			possible: hasName, perform: (*run).removeName},
 		{name: "files cp", feature: files, weight: 5, routes: []string{"proxy POST /api/v0/files/cp"},
-			draw: func(_ generator, s *Step) { s.Namespace, s.By = api.DefaultNamespace, operator }, possible: mayCopy, perform: (*run).copyFile},
+			draw: drawFiles, possible: mayCopy, perform: (*run).copyFile},
 		{name: "files rm", feature: files, weight: 2, routes: []string{"proxy POST /api/v0/files/rm"}, perform: (*run).removeFile,
-			draw: func(_ generator, s *Step) { s.Namespace, s.By = api.DefaultNamespace, operator },
+			draw: drawFiles,
 			possible: func(r *run, s Step) bool {
 				_, exists := r.claims[s.fileID()]
 				_, live := r.peer(s.Peer)
@@ -202,6 +202,13 @@ func (s Step) fileID() claimID {
 	return claimID{namespace: api.DefaultNamespace, item: s.Item, key: fmt.Sprint(byFiles, s.Peer)}
 }
 
+// drawFiles prefers the MFS that may go back in time.
+func drawFiles(g generator, s *Step) {
+	if s.Namespace, s.By = api.DefaultNamespace, operator; g.copied != nil {
+		s.Peer = g.copied.of.Number
+	}
+}
+
 func mayCopy(r *run, s Step) bool {
 	_, live := r.peer(s.Peer)
 	return live && r.covers(s.Item) && !r.isDenied(r.pool[s.Item].blocks) && !r.exists(func(id claimID, c claim) bool {
@@ -216,7 +223,7 @@ func (r *run) copyFile(s Step) {
 	r.once(func(ctx context.Context) error {
 		return ignore(r.ipfs(ctx, r.driver.Endpoint(p), s, "files/cp", url.Values{"arg": {string(r.path(s.Item)), "/" + s.Item}}, nil))
 	}, func() {
-		req.want.copied = time.Now()
+		req.want.copied = r.now()
 		r.record(req)
 	})
 }
@@ -227,7 +234,7 @@ const treeDelay = 2 * time.Second
 // loseNewTree records that a peer is lost with the only copy of the directory that it has just written.
 func (m *promises) loseNewTree(p Peer) {
 	key := Step{Peer: p.Number}.fileID().key
-	m.update(func(id claimID, c claim) bool { return id.key == key && time.Since(c.copied) < treeDelay }, func(c *claim) { c.source = nowhere })
+	m.update(func(id claimID, c claim) bool { return id.key == key && m.now().Sub(c.copied) < treeDelay }, func(c *claim) { c.source = nowhere })
 }
 
 func (r *run) removeFile(s Step) {
@@ -236,4 +243,13 @@ func (r *run) removeFile(s Step) {
 		return ignore(r.ipfs(ctx, r.driver.Endpoint(p), s, "files/rm", url.Values{"arg": {"/" + s.Item}, "force": {"true"}}, nil))
 	}, func() { delete(r.claims, s.fileID()) })
 	time.Sleep(time.Second)
+}
+
+// removeFiles removes entries from a peer's MFS, if it has them. It changes no claim.
+func (r *run) removeFiles(p Peer, names ...string) {
+	for _, name := range names {
+		r.insist(func(ctx context.Context) error {
+			return ignore(r.ipfs(ctx, r.driver.Endpoint(p), Step{}, "files/rm", url.Values{"arg": {"/" + name}, "force": {"true"}}, nil))
+		})
+	}
 }

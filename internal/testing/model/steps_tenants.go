@@ -55,14 +55,19 @@ func (r *run) setUp() {
 	}
 }
 
+// addNamespace creates a namespace unless it exists.
+func (r *run) addNamespace(name string, settings api.NamespaceChange) {
+	r.insist(func(ctx context.Context) error {
+		if _, err := r.admin("").CreateNamespace(ctx, name, settings); api.CodeOf(err) != api.CodeConflict {
+			return err
+		}
+		return nil
+	})
+}
+
 func (r *run) createNamespace(name string) {
 	if name != api.DefaultNamespace {
-		r.insist(func(ctx context.Context) error {
-			if _, err := r.admin("").CreateNamespace(ctx, name, api.NamespaceChange{}); api.CodeOf(err) != api.CodeConflict {
-				return err
-			}
-			return nil
-		})
+		r.addNamespace(name, api.NamespaceChange{})
 		r.tokens[name] = map[actor]api.Token{}
 		for _, by := range []actor{owner, program, uploader} {
 			r.createToken(name, by)

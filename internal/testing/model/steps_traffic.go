@@ -26,12 +26,7 @@ func trafficKinds() []kind {
 // and none of an earlier namespace of that name.
 func (r *run) billTraffic(s Step) {
 	r.heal()
-	r.insist(func(ctx context.Context) error {
-		if _, err := r.admin("").CreateNamespace(ctx, billedNamespace, api.NamespaceChange{}); api.CodeOf(err) != api.CodeConflict {
-			return err
-		}
-		return nil
-	})
+	r.addNamespace(billedNamespace, api.NamespaceChange{})
 	var least, most uint64
 	for _, p := range r.live {
 		r.insist(func(ctx context.Context) error {

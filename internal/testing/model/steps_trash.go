@@ -39,7 +39,7 @@ func (m *promises) changeTrash(namespace string, keep time.Duration) {
 	m.trash[namespace] = keep
 	m.update(func(id claimID, c claim) bool { return id.namespace == namespace && c.replaced }, func(c *claim) { c.doubt, c.goneAt = true, time.Time{} })
 	for _, id := range m.ids(func(id claimID, c claim) bool { return id.namespace == namespace && c.doubt }) {
-		m.discard(id, m.claims[id], time.Now(), true)
+		m.discard(id, m.claims[id], m.now(), true)
 	}
 }
 
@@ -56,7 +56,7 @@ func (r *run) restoreEntries(s Step) {
 	if r.notef("  %+v", result); result.Failed > 0 {
 		r.answers.refusals = append(r.answers.refusals, "not restored")
 	}
-	r.expire(time.Now())
+	r.expire(r.now())
 	for _, id := range r.ids(entriesOf(s.Namespace, s.Item)) {
 		entry := r.claims[id]
 		certain := !entry.doubt && !entry.replaced

@@ -75,7 +75,8 @@ func (r *run) accept(req *request, root api.AddedOutput, err error) error {
 	return nil
 }
 
-func (r *run) add(s Step) {
+// prepareUpload is prepareAdd for any item, which it returns as a file or a CAR.
+func (r *run) prepareUpload(s Step) ([]byte, api.AddParams, *request) {
 	params, req := r.prepareAdd(s)
 	content := r.pool[s.Item].file
 	if content == nil || r.rng.IntN(4) == 0 {
@@ -83,6 +84,11 @@ func (r *run) add(s Step) {
 		format.PinOptions, format.Format = params.PinOptions, "car"
 		content, params = CAR(r.pool[s.Item].blocks), format
 	}
+	return content, params, req
+}
+
+func (r *run) add(s Step) {
+	content, params, req := r.prepareUpload(s)
 	r.writeClaim(req, func(ctx context.Context) error {
 		var root api.AddedOutput
 		body, contentType := form(content)

@@ -193,13 +193,12 @@ func (t *tenant) adoptClaims(p *Peer) {
 }
 
 // checkQuotas checks the part of INV-USAGE that holds at all times, on every running peer.
-func (w *Tenants) checkQuotas() {
-	for _, p := range w.cluster.Peers() {
-		_ = w.cluster.use(p, requestTimeout, func(_ context.Context, proc *process) error { // fails if p is down
+func (w *world) checkQuotas() {
+	for _, p := range w.Peers() {
+		_ = w.use(p, requestTimeout, func(_ context.Context, proc *process) error { // fails if p is down
 			for _, n := range proc.daemon.Pinset().Namespaces() {
-				if q := n.Quota; q.MaxPins > 0 && n.Usage.Pins+n.Trash.Pins > q.MaxPins && w.exceedsPins(proc.daemon.Pinset(), n.Name) ||
-					q.MaxPending > 0 && n.Usage.Pending > q.MaxPending {
-					w.cluster.fail("INV-USAGE", "on %s, namespace %s uses %+v with the quota %+v", p.Name, n.Name, n.Usage, q)
+				if q := n.Quota; q.MaxPins > 0 && exceedsPins(proc.daemon.Pinset(), n) || q.MaxPending > 0 && n.Usage.Pending > q.MaxPending {
+					w.fail("INV-USAGE", "on %s, namespace %s uses %+v with the quota %+v", p.Name, n.Name, n.Usage, q)
 				}
 			}
 			return nil
@@ -209,17 +208,19 @@ func (w *Tenants) checkQuotas() {
 
 // exceedsPins reports whether a namespace has more claims than its quota allows. A claim and the entry that its
 // shorter expiry has left in the trash are one.
-func (w *Tenants) exceedsPins(pinset *state.Pinset, namespace string) bool {
+func exceedsPins(pinset *state.Pinset, n api.Namespace) bool {
+	if n.Trash.Pins == 0 || n.Usage.Pins+n.Trash.Pins <= n.Quota.MaxPins {
+		return n.Usage.Pins > n.Quota.MaxPins
+	}
 	applied, ids := pinset.Applied(), map[api.ClaimID]bool{}
 	for content := -sharedContent; content < 0; content++ {
-		for _, name := range []string{namespace, trash.Of(namespace)} {
+		for _, name := range []string{n.Name, trash.Of(n.Name)} {
 			claims, _ := pinset.ClaimsOf(name, Cid(content).Cid) // fails if the peer has crashed
 			for _, claim := range claims {
 				ids[claim.ID] = true
 			}
 		}
 	}
-	n, _ := pinset.Namespace(namespace)
 	return uint64(len(ids)) > n.Quota.MaxPins && pinset.Applied() == applied
 }
 

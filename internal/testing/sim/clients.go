@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -13,9 +14,18 @@ import (
 
 // clients sends requests to the peers and checks the responses.
 type clients struct {
-	world    *world
-	history  *history
-	workload *Workload // the running workload, or nil
+	world     *world
+	history   *history
+	workload  *Workload // the running workload, or nil
+	namespace string    // of the operations in the history; empty for the default one
+}
+
+// asCaller returns the context for an operation of the history.
+func (c *clients) asCaller(ctx context.Context) context.Context {
+	if c.namespace == "" {
+		return ctx
+	}
+	return api.WithCaller(ctx, api.Caller{Namespace: c.namespace})
 }
 
 // acknowledged checks and records the response to a pin.
@@ -32,7 +42,7 @@ func (c *clients) perform(p *Peer, o *operation, options api.PinOptions) (seen s
 		return "", errNoPeer
 	}
 	err = c.world.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
-		switch o.kind {
+		switch ctx = c.asCaller(ctx); o.kind {
 		case opPin:
 			result, err := via.Pin(ctx, api.PinRequest{Cid: Cid(o.key), Options: o.options(options), RequestID: o.id})
 			if err == nil {
@@ -53,7 +63,7 @@ func (c *clients) perform(p *Peer, o *operation, options api.PinOptions) (seen s
 		if _, err := via.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil {
 			return err
 		}
-		pin, err := via.Allocation(ctx, Cid(o.key))
+		pin, err := via.AllocationIn(ctx, cmp.Or(c.namespace, api.AllNamespaces), Cid(o.key))
 		seen = pin.Name
 		if errors.Is(err, api.ErrNotFound) {
 			return nil

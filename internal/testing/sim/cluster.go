@@ -23,6 +23,7 @@ type Options struct {
 	WriteDelay     time.Duration           // time that an IPFS node takes to store a fetched block or a batch
 	LeaseLinger    time.Duration           // how long a finished write delays GC; 0 means the default
 	CommandVersion uint32                  // highest command version that the peers support; 0 means the current one
+	ClockOffset    time.Duration           // how far the wall clocks of all peers are ahead of time.Now
 	HTTP           bool                    // the peers serve their HTTP APIs; see Peer.Dial
 	ZoneLink       ZoneLink                // between peers with different tags "zone"
 	// Pings makes a cut link stall its open streams, and lets peers detect that by pings, as in the cluster swarm.
@@ -84,10 +85,16 @@ func (w *world) addFounder() *Peer {
 	return p
 }
 
-// InjectFaults injects the given number of random faults, some of them overlapping.
-func (c *Cluster) InjectFaults(steps int) {
+// InjectFaults injects the named faults one after another.
+func (c *Cluster) InjectFaults(names ...string) {
 	n := &nemesis{world: c.world, rng: c.newRand()}
-	n.run(steps)
+	for _, name := range names {
+		n.inject(name)
+		time.Sleep(6 * time.Second)
+		n.undoAll()
+		time.Sleep(3 * time.Second)
+	}
+	n.end()
 }
 
 // Close stops the workload and all peers.

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +33,7 @@ func optionsFor(s model.Setup) Options {
 	o := Options{Peers: s.Peers, Seed: s.Seed, Embedded: true, HTTP: true, Disks: s.Disks, Limits: Limits{LargeBlockBytes: s.ChunkBytes / 4,
 		PackBytes: int64(some(3 * s.ChunkBytes)), GCBatch: some(2), ChangeFeed: some(8), LostBlocks: some(3)}}
 	o.ZoneLink = ZoneLink{Delay: s.Delay, Rate: s.Rate}
+	o.ClockOffset = s.ClockOffset
 	snapshots := rng.IntN(3) == 0
 	o.Limits.GCMarks = some(4)
 	o.TuneConsensus = func(c *consensus.Config) {
@@ -58,6 +60,7 @@ type modelDriver struct {
 	nemesis    nemesis
 	offered    []cid.Cid
 	transports map[model.Peer]*http.Transport
+	histories  []*history // one for each call of Race
 }
 
 func (d *modelDriver) peer(p model.Peer) *Peer { return d.cluster.Peers()[p.Number] }
@@ -100,7 +103,7 @@ func (*modelDriver) Faults() (names []string) {
 
 func (d *modelDriver) Inject(name string, seed uint64) {
 	d.nemesis.rng = rand.New(rand.NewPCG(seed, 8))
-	d.nemesis.inject(faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == name })])
+	d.nemesis.inject(name)
 }
 
 func (d *modelDriver) Stop(p model.Peer) { d.peer(p).Stop() }
@@ -144,6 +147,45 @@ func (d *modelDriver) Rot(p model.Peer, seed uint64) (rotten []cid.Cid) {
 	return rotten
 }
 
+var _ model.Racer = (*modelDriver)(nil)
+
+func (d *modelDriver) Race(namespace string, beside func()) {
+	c := d.cluster
+	c.namespace, d.histories = namespace, append(d.histories, c.history)
+	w := &Workload{Clients: 5, Keys: model.RaceKeys, Each: 1000, Think: time.Second}
+	w.Begin(c)
+	beside()
+	w.End()
+	c.Check()
+	c.namespace, c.history = "", &history{}
+}
+
+var _ model.Storage = (*modelDriver)(nil)
+
+func (d *modelDriver) CopyStores(p model.Peer) func(model.Store) {
+	putBack := d.peer(p).CopyFiles()
+	return func(store model.Store) { putBack(d.pathOf(p, store)) }
+}
+
+func (d *modelDriver) EmptyStore(p model.Peer, store model.Store) {
+	d.peer(p).EmptyDir(d.pathOf(p, store))
+}
+
+func (d *modelDriver) pathOf(p model.Peer, store model.Store) string {
+	switch c := d.peer(p).config; store {
+	case model.Database:
+		return path.Join(c.Repository(dir), "pebbleds")
+	case model.LastDisk:
+		return c.IPFSDisks[len(c.IPFSDisks)-1]
+	default:
+		return c.Repository(dir)
+	}
+}
+
+func (d *modelDriver) LimitSpace(p model.Peer, room int) func() {
+	return d.peer(p).LimitPacks(int64(room))
+}
+
 func (d *modelDriver) pinset(p model.Peer) admin.Pinset {
 	return admin.DialPinset(dir, func(ctx context.Context) (net.Conn, error) { return d.peer(p).Dial(ctx, "admin") })
 }
@@ -157,7 +199,7 @@ func (d *modelDriver) Export(ctx context.Context, p model.Peer) ([]byte, error) 
 }
 
 func (d *modelDriver) planImport(ctx context.Context, p model.Peer, export []byte, revert []string, replace bool) (*importer.Importer, error) {
-	i := importer.New(bytes.NewReader(export), importer.Options{Rules: backup.Rules{Memory: backup.NewMemory(), Now: time.Now()}, Replace: replace,
+	i := importer.New(bytes.NewReader(export), importer.Options{Rules: backup.Rules{Memory: backup.NewMemory(), Now: d.cluster.now()}, Replace: replace,
 		SkipTokens: true, Choices: importer.Choices{Revert: revert, KeepChanges: true}, Kinds: daemon.RecordKinds(), Log: io.Discard})
 	if err := i.Check(); err != nil {
 		return i, err

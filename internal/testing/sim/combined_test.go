@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/anishathalye/porcupine"
+
 	"github.com/holdfast-ipfs/holdfast/internal/testing/model"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
@@ -32,16 +34,22 @@ func runInBubble(t *testing.T, plan model.Plan) (result model.Result) {
 			reportPlan(t, result)
 		}
 	}()
+	var driver *modelDriver
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, optionsFor(plan.Setup))
 		defer c.Close()
-		driver := &modelDriver{cluster: c, nemesis: nemesis{world: c.world}, transports: map[model.Peer]*http.Transport{}}
+		driver = &modelDriver{cluster: c, nemesis: nemesis{world: c.world}, transports: map[model.Peer]*http.Transport{}}
 		defer driver.nemesis.undoAll()
-		if result = model.Run(driver, plan, model.Options{Patience: 25 * time.Minute, TempDir: cache}); result.Failure == nil {
+		if result = model.Run(driver, plan, model.Options{Patience: 25 * time.Minute, TempDir: cache, SimulatedTime: true}); result.Failure == nil {
 			c.until("equal pinsets", func() error { return c.checkHashes(c.members()) })
 			c.Check()
 		}
 	})
+	for _, h := range driver.histories {
+		if suspects, verdict := h.check(); verdict != porcupine.Ok && result.Failure == nil {
+			result.Failure = &model.Failure{Violation: model.Unordered, During: "race", Text: fmt.Sprintf("INV-LINEAR: %s: %q", verdict, suspects)}
+		}
+	}
 	returned = true
 	return result
 }

@@ -57,7 +57,7 @@ func (p *Peer) embed(proc *process, seams *daemon.Seams) error {
 	}
 	host, l := p.world.swarm.Enter(p.IPFS, multiaddr.StringCast(fmt.Sprintf("/memory/%d", 1000+p.number))), p.world.options.Limits
 	seams.Node, seams.Embedded = nil, &nodeseam.Seams{
-		FS: nodeFS{proc.disks.withProbes(p.withPackFaults(p.fs)), &p.full}, BeforeWrite: proc.disks.wait,
+		FS: limitedFS{nodeFS{proc.disks.withProbes(p.withPackFaults(p.fs)), &p.full}, p.fs, &p.space}, BeforeWrite: proc.disks.wait,
 		Key: self.Key, Keys: keys, Host: host.Libp2p(), Bitswap: host.Bitswap(), Remind: host.Remind,
 		Limits: nodeseam.Limits{PackBytes: l.PackBytes, LargeBlockBytes: l.LargeBlockBytes, GCBatch: l.GCBatch, GCMarks: l.GCMarks, LostBlocks: l.LostBlocks},
 		Opened: func(n nodeseam.Node) {
@@ -156,13 +156,20 @@ func (p *Peer) LoseDisk(i int) {
 	}
 }
 
+// ownPacks returns the repository's directory for packs.
+func (p *Peer) ownPacks() string { return p.fs.PathJoin(p.config.Repository(dir), "pebbleds-packs") }
+
 // packs returns the paths of the peer's pack files.
-func (p *Peer) packs() (paths []string) {
-	for _, place := range append([]string{p.fs.PathJoin(p.config.Repository(dir), "pebbleds-packs")}, p.config.IPFSDisks...) {
-		names, _ := p.fs.List(place) // it may be lost, or not exist yet
+func (p *Peer) packs() []string {
+	return packsIn(p.fs, append([]string{p.ownPacks()}, p.config.IPFSDisks...)...)
+}
+
+func packsIn(fs vfs.FS, places ...string) (paths []string) {
+	for _, place := range places {
+		names, _ := fs.List(place) // it may be lost, or not exist yet
 		for _, name := range names {
 			if strings.HasSuffix(name, packSuffix) {
-				paths = append(paths, p.fs.PathJoin(place, name))
+				paths = append(paths, fs.PathJoin(place, name))
 			}
 		}
 	}
@@ -170,9 +177,11 @@ func (p *Peer) packs() (paths []string) {
 }
 
 // PackBytes returns the total size of the peer's pack files.
-func (p *Peer) PackBytes() (total int64) {
-	for _, path := range p.packs() {
-		if info, err := p.fs.Stat(path); err == nil { // GC may have removed it
+func (p *Peer) PackBytes() int64 { return sizeOf(p.fs, p.packs()) }
+
+func sizeOf(fs vfs.FS, packs []string) (total int64) {
+	for _, path := range packs {
+		if info, err := fs.Stat(path); err == nil { // GC may have removed it
 			total += info.Size()
 		}
 	}

@@ -146,14 +146,11 @@ func TestEmbeddedFaults(t *testing.T) {
 	simulate(t, o, func(c *Cluster) {
 		w := &Workload{Clients: 3, Keys: 6, Each: 1000, Think: time.Second}
 		w.Begin(c)
-		n := &nemesis{world: c.world, rng: c.newRand()}
-		for _, i := range n.rng.Perm(len(faults)) {
-			n.inject(faults[i])
-			time.Sleep(6 * time.Second)
-			n.undoAll()
-			time.Sleep(3 * time.Second)
+		var names []string
+		for _, i := range c.newRand().Perm(len(faults)) {
+			names = append(names, faults[i].name)
 		}
-		n.end()
+		c.InjectFaults(names...)
 		w.End()
 	})
 }

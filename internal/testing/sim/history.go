@@ -106,8 +106,8 @@ var register = porcupine.Model{
 }
 
 // check tests each key's history for linearizability and returns the operations of the first key
-// that fails. Keys are independent.
-func (h *history) check(limit time.Duration) ([]*operation, porcupine.CheckResult) {
+// that fails. Keys are independent. Call it outside the bubble, because its timeout needs real time.
+func (h *history) check() ([]*operation, porcupine.CheckResult) {
 	for _, key := range h.keys() {
 		var keyOps []*operation
 		var ops []porcupine.Operation
@@ -117,7 +117,7 @@ func (h *history) check(limit time.Duration) ([]*operation, porcupine.CheckResul
 				ops = append(ops, porcupine.Operation{ClientId: o.client, Input: o, Call: o.call, Return: o.ret})
 			}
 		}
-		if result := porcupine.CheckOperationsTimeout(register, ops, limit); result != porcupine.Ok {
+		if result := porcupine.CheckOperationsTimeout(register, ops, 20*time.Second); result != porcupine.Ok {
 			return keyOps, result
 		}
 	}

@@ -34,7 +34,7 @@ func (w *world) admit(p *Peer) error {
 		for _, member := range w.members() {
 			if member != p {
 				return withTimeout(20*time.Second, func(ctx context.Context) (err error) {
-					answer, err = member.proc.Load().daemon.CreateToken(ctx, time.Hour)
+					answer, err = member.proc.Load().daemon.CreateToken(ctx, time.Hour+max(0, -w.options.ClockOffset)) // ParseToken reads time.Now
 					return err
 				})
 			}
@@ -52,7 +52,7 @@ func (w *world) admit(p *Peer) error {
 		var reply api.JoinReply
 		err = withTimeout(20*time.Second, func(ctx context.Context) (err error) {
 			reply, err = client.AskToJoin(ctx, member.ID, api.JoinRequest{Credential: token.Credential, Version: "sim",
-				Protocol: api.RPCProtocol, Time: time.Now(),
+				Protocol: api.RPCProtocol, Time: w.now(),
 				Member: api.Member{ID: p.ID, Name: p.Name, CommandVersion: cmp.Or(p.commandVersion, state.CommandVersion)}})
 			return err
 		})

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,21 +80,7 @@ var faults = []fault{
 			n.world.Begin(p)
 		}
 	}},
-	{"corrupt blocks", func(n *nemesis) func() {
-		p := n.randomPeer()
-		if n.world.options.Embedded {
-			return n.rot(p)
-		}
-		for _, pinned := range p.Disk.Pins() {
-			switch n.rng.IntN(4) {
-			case 0:
-				p.Disk.Damage(pinned)
-			case 1:
-				p.Disk.Spoil(pinned)
-			}
-		}
-		return p.Disk.Scrub
-	}},
+	{"corrupt blocks", func(n *nemesis) func() { return n.rot(n.randomPeer()) }},
 	{"drain a peer", func(n *nemesis) func() {
 		p := n.randomPeer()
 		_ = n.world.requestDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil) // it may be rejected
@@ -137,28 +124,12 @@ func readFaults(rng *rand.Rand) faultfs.Plan {
 		Lasting: rng.IntN(2) == 0, Seed: rng.Uint64()}
 }
 
-// nemesis injects random faults.
+// nemesis injects faults, and chooses their victims at random.
 type nemesis struct {
 	world   *world
 	rng     *rand.Rand
 	undo    []func() // ends the active faults
 	drained []*Peer  // their drains may outlast undoAll
-}
-
-// run injects the given number of faults, some of them overlapping.
-func (n *nemesis) run(steps int) {
-	for range steps {
-		n.inject(faults[n.rng.IntN(len(faults))])
-		time.Sleep(time.Duration(n.rng.Int64N(int64(12 * time.Second))))
-		if n.rng.IntN(4) > 0 {
-			n.undoAll()
-			time.Sleep(time.Duration(n.rng.Int64N(int64(6 * time.Second))))
-			if n.rng.IntN(4) == 0 {
-				n.changeMembership()
-			}
-		}
-	}
-	n.end()
 }
 
 // end ends the active faults, and the drains that the nemesis began: a draining peer takes no pins, so
@@ -188,7 +159,8 @@ func (n *nemesis) rot(p *Peer) (undo func()) {
 	return func() {}
 }
 
-func (n *nemesis) inject(f fault) {
+func (n *nemesis) inject(name string) {
+	f := faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == name })]
 	n.world.logger.Info("nemesis: " + f.name)
 	n.world.noteEvent(fmt.Sprintf("%s: %s", time.Now().Format("15:04:05.000"), f.name))
 	n.undo = append(n.undo, f.do(n))
@@ -200,23 +172,6 @@ func (n *nemesis) undoAll() {
 		f()
 	}
 	n.undo = nil
-}
-
-// changeMembership heals the cluster, then adds or removes a peer.
-func (n *nemesis) changeMembership() {
-	n.world.t.Helper()
-	n.world.Heal()
-	n.world.Start()
-	members := n.world.members()
-	if len(members) < 5 && n.rng.IntN(2) == 0 {
-		n.world.noteEvent("a peer joins")
-		n.world.Join()
-		return
-	}
-	if len(members) < 4 {
-		return
-	}
-	n.world.remove(members[n.rng.IntN(len(members))])
 }
 
 func (n *nemesis) randomPeer() *Peer { return n.world.randomPeer(n.rng) }

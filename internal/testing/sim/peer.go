@@ -45,13 +45,14 @@ type Peer struct {
 	fs                 *vfs.MemFS
 	logs               *raft.InmemStore
 	fault              atomic.Pointer[func(fake.Op) error]
-	skew               atomic.Int64            // clock offset, a time.Duration
-	slow               atomic.Int64            // maximum latency of a Raft write, a time.Duration
-	full               atomic.Bool             // the embedded node's disks report no free space
-	startFaults        *faultfs.Plan           // read faults for the next start
-	minApplied         uint64                  // minimum applied index at the next start
-	fakesProofFailures atomic.Bool             // falsely reports that every storage proof failed
-	proc               atomic.Pointer[process] // nil if not running
+	skew               atomic.Int64               // clock offset, a time.Duration
+	slow               atomic.Int64               // maximum latency of a Raft write, a time.Duration
+	full               atomic.Bool                // the embedded node's disks report no free space
+	space              atomic.Pointer[spaceLimit] // of the embedded node's disks; nil for none
+	startFaults        *faultfs.Plan              // read faults for the next start
+	minApplied         uint64                     // minimum applied index at the next start
+	fakesProofFailures atomic.Bool                // falsely reports that every storage proof failed
+	proc               atomic.Pointer[process]    // nil if not running
 }
 
 // process is one run of a peer, from start to crash or stop.
@@ -208,7 +209,7 @@ func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 			}
 			return node, err
 		},
-		Wall:    func() time.Time { return time.Now().Add(time.Duration(p.skew.Load())) },
+		Wall:    func() time.Time { return p.world.now().Add(time.Duration(p.skew.Load())) },
 		Refuses: func(other peer.ID) time.Duration { return p.world.net.refusedFor(p.ID, other) },
 		Addresses: func() []multiaddr.Multiaddr {
 			return []multiaddr.Multiaddr{multiaddr.StringCast(fmt.Sprintf("/memory/%d", p.number))}

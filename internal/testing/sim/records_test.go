@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -163,25 +164,27 @@ func (c *Cluster) awaitRecordClaims(namespace string, count int) (found []api.Cl
 	return found
 }
 
-// The leader crashes after another number of moved records for each seed.
+// The leader crashes after each number of moved records.
 func TestRecordsMigrateUnderFaults(t *testing.T) {
-	first := envNumber(t, "SIM_SEED", 1)
-	for seed := first; seed < first+envNumber(t, "SIM_RUNS", 2); seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			simulate(t, Options{Peers: 3, Seed: seed, CommandVersion: state.RecordsSince - 1, TuneConsensus: smallSnapshots}, func(c *Cluster) {
+	for moved := range uint64(8) {
+		t.Run(fmt.Sprint(moved), func(t *testing.T) {
+			if moved != 2 {
+				slow.Test(t)
+			}
+			simulate(t, Options{Peers: 3, CommandVersion: state.RecordsSince - 1, TuneConsensus: smallSnapshots}, func(c *Cluster) {
 				end := c.beginRecords()
 				time.Sleep(20 * time.Second)
 				c.upgradeToRecords()
 				leader := c.Leader()
 				for pinset, start := leader.proc.Load().daemon.Pinset(), time.Now(); time.Since(start) < time.Minute; time.Sleep(time.Millisecond) {
-					if changes, _ := pinset.RecordRevision(numbers.Name); changes >= seed%8 {
+					if changes, _ := pinset.RecordRevision(numbers.Name); changes >= moved {
 						break
 					}
 				}
 				leader.Crash(0)
 				time.Sleep(10 * time.Second)
 				c.Start(leader)
-				c.InjectFaults(2)
+				c.InjectFaults("isolate the leader", "lossy links", "crash all")
 				end()
 				c.awaitRecordClaims(api.DefaultNamespace, 0)
 			})

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"runtime/debug"
@@ -14,7 +13,6 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/holdfast-ipfs/holdfast/consensus"
-	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // TestMain raises the GC percentage: a bubble keeps a few megabytes live and allocates a hundred,
@@ -51,10 +49,9 @@ func simulate(t *testing.T, o Options, scenario func(*Cluster)) {
 			c.Check()
 		}
 	})
-	// porcupine's timeout needs real time, so it runs outside the bubble.
 	if !t.Failed() {
 		var result porcupine.CheckResult
-		if suspects, result = c.history.check(20 * time.Second); result != porcupine.Ok {
+		if suspects, result = c.history.check(); result != porcupine.Ok {
 			t.Errorf("INV-LINEAR (seed %d): %s", o.Seed, result)
 		}
 	}
@@ -112,43 +109,4 @@ func envNumber(t *testing.T, variable string, otherwise uint64) uint64 {
 // smallSnapshots truncates the log after a few entries.
 func smallSnapshots(cfg *consensus.Config) {
 	cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = 16, 4, time.Second
-}
-
-// TestSeeds runs a workload under random faults, for half of the seeds also one of several namespaces,
-// and for the others one of records.
-// SIM_SEED is the first seed and SIM_RUNS the number of seeds.
-func TestSeeds(t *testing.T) {
-	runs := uint64(20)
-	switch {
-	case !slow.Enabled():
-		runs = 2
-	case raced:
-		runs = 6
-	}
-	first, runs := envNumber(t, "SIM_SEED", 1), envNumber(t, "SIM_RUNS", runs)
-	for seed := first; seed < first+runs; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			o := Options{Peers: 3 + 2*int(seed%2), Seed: seed}
-			if seed%3 != 0 {
-				o.TuneConsensus = smallSnapshots
-			}
-			simulate(t, o, func(c *Cluster) {
-				w := &Workload{Clients: 5, Keys: 6, Each: 1000, Think: time.Second}
-				w.Begin(c)
-				var tenants *Tenants
-				if seed%4 < 2 { // with both cluster sizes
-					tenants = c.BeginTenants()
-				}
-				endRecords := func() {}
-				if tenants == nil {
-					endRecords = c.beginRecords()
-				}
-				c.InjectFaults(8)
-				if w.End(); tenants != nil {
-					tenants.End()
-				}
-				endRecords()
-			})
-		})
-	}
 }

@@ -63,7 +63,7 @@ func (c *Cluster) BeginTenants() *Tenants {
 	for _, client := range w.clients {
 		w.every(time.Second, client.rng, client.step)
 	}
-	w.every(200*time.Millisecond, c.newRand(), w.checkQuotas)
+	w.every(200*time.Millisecond, c.newRand(), c.checkQuotas)
 	rng := c.newRand()
 	w.every(20*time.Second, rng, func() { _ = c.collect(c.randomPeer(rng)) }) // faults may prevent it
 	return w
@@ -283,7 +283,7 @@ func (t *tenant) send(what string, write func(context.Context, *cluster.Cluster)
 		}
 		code := api.CodeOf(err)
 		t.outcomes[what+" "+string(code)]++
-		if code != api.CodeOverQuota && !hadNoEffect(err) {
+		if !hadNoEffect(err) {
 			result = inDoubt
 		}
 		if code == api.CodeOverQuota || attempt > 0 && t.rng.IntN(4) == 0 {

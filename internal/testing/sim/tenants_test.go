@@ -62,7 +62,7 @@ func TestUpgradeToNamespaces(t *testing.T) {
 		c.options.CommandVersion = state.CommandVersion // for peers that join
 		tenants := c.BeginTenants()
 		time.Sleep(20 * time.Second)
-		c.InjectFaults(2)
+		c.InjectFaults("isolate the leader", "lossy links", "failing node", "wrong clock", "crash all")
 		w.End()
 		tenants.End()
 		wantActivity(t, tenants)

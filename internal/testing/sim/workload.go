@@ -59,7 +59,8 @@ func (w *Workload) client(number int, rng *rand.Rand) {
 			return
 		case <-time.After(time.Duration(rng.Int64N(int64(w.Think)))):
 		}
-		o := &operation{client: number, key: rng.IntN(w.Keys), id: fmt.Sprintf("%d-%d", number, n)}
+		w.clients.world.checkQuotas()
+		o := &operation{client: number, key: rng.IntN(w.Keys), id: fmt.Sprintf("%s/%d-%d", w.clients.namespace, number, n)}
 		switch roll := rng.IntN(10); {
 		case roll < 3:
 			o.makePin(fmt.Sprintf("c%d.%d", number, n), rng)
@@ -121,7 +122,7 @@ var errNoPeer = errors.New("no peer is available")
 // hadNoEffect reports whether err guarantees that the request never takes effect.
 func hadNoEffect(err error) bool {
 	switch api.CodeOf(err) {
-	case api.CodeNoLeader, api.CodeNotEnoughPeers, api.CodeConflict, api.CodeInvalid, api.CodeForbidden:
+	case api.CodeNoLeader, api.CodeNotEnoughPeers, api.CodeConflict, api.CodeInvalid, api.CodeForbidden, api.CodeOverQuota:
 		return true
 	}
 	return false
@@ -186,7 +187,7 @@ func (c *clients) performBulk(p *Peer, ops []*operation, options api.PinOptions,
 	}
 	err = c.world.use(p, requestTimeout, func(ctx context.Context, proc *process) error {
 		next := 0
-		for result := range proc.daemon.Cluster().Bulk(ctx, lines(ops, pauses, options)) {
+		for result := range proc.daemon.Cluster().Bulk(c.asCaller(ctx), lines(ops, pauses, options)) {
 			if proc.crashed() {
 				return nil // the client cannot receive the remaining results
 			}

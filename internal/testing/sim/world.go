@@ -70,6 +70,9 @@ func newWorld(t testing.TB, o Options) *world {
 	return w
 }
 
+// now returns the time on the wall clock of a peer without a fault.
+func (w *world) now() time.Time { return time.Now().Add(w.options.ClockOffset) }
+
 // end stops all peers and the origin.
 func (w *world) end() {
 	var stopping sync.WaitGroup

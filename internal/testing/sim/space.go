@@ -1,0 +1,53 @@
+package sim
+
+import (
+	"strings"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+)
+
+// spaceLimit has the disks that take packs. The database does not count, because its log would outweigh a test's blocks.
+type spaceLimit []limitedDisk
+
+type limitedDisk struct {
+	mount, packs string // directories
+	bytes        int64  // that packs may take
+}
+
+// LimitPacks shrinks the embedded node's disks until its packs can grow by room bytes.
+func (p *Peer) LimitPacks(room int64) (lift func()) {
+	var limit spaceLimit
+	for _, disk := range p.config.IPFSDisks {
+		limit = append(limit, limitedDisk{mount: disk, packs: disk})
+	}
+	if limit == nil {
+		limit = spaceLimit{{mount: p.config.Repository(dir), packs: p.ownPacks()}}
+	}
+	for i, disk := range limit {
+		limit[i].bytes = sizeOf(p.fs, packsIn(p.fs, disk.packs)) + room/int64(len(limit))
+	}
+	p.space.Store(&limit)
+	return func() { p.space.Store(nil) }
+}
+
+// limitedFS reports the free space that the packs leave on a limited disk, plus what the node keeps free.
+type limitedFS struct {
+	vfs.FS
+	raw   vfs.FS // without faults
+	limit *atomic.Pointer[spaceLimit]
+}
+
+func (f limitedFS) GetDiskUsage(path string) (vfs.DiskUsage, error) {
+	if limit := f.limit.Load(); limit != nil {
+		for _, disk := range *limit {
+			if strings.HasPrefix(path, disk.mount) {
+				free := uint64(int64(reserve.Headroom(diskBytes)) + disk.bytes - sizeOf(f.raw, packsIn(f.raw, disk.packs)))
+				return vfs.DiskUsage{TotalBytes: diskBytes, UsedBytes: diskBytes - free, AvailBytes: free}, nil
+			}
+		}
+	}
+	return f.FS.GetDiskUsage(path)
+}
