@@ -101,11 +101,15 @@ func (r *run) readCanary(c canary) {
 
 // awaitCopies waits until a pin is complete on as many live peers as the default replication asks for.
 func (r *run) awaitCopies(namespace string, root api.Cid) {
+	r.awaitCopiesOf(namespace, root, defaultCopies)
+}
+
+func (r *run) awaitCopiesOf(namespace string, root api.Cid, want int) {
 	r.await(func() *Failure {
 		info := ask(r, func(ctx context.Context) (api.GlobalPinInfo, error) {
 			return r.reader(namespace).Status(ctx, root, false)
 		})
-		if r.completeCopies(info) < defaultCopies {
+		if r.completeCopies(info) < want {
 			return r.failure(Unrepaired, claimID{}, "%s lacks copies: %s", root, must(json.Marshal(info.PeerMap)))
 		}
 		return nil

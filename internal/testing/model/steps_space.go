@@ -90,10 +90,14 @@ func (r *run) checkRoom() *Failure {
 	return nil
 }
 
-// addBallast stores the same files on all live peers.
+// addBallast stores the same files on all live peers. A peer that was full a moment ago gets them only by repair. If
+// the disks shrank before that has ended, the peer would lack garbage, or exceed its limit by more than it can free.
 func (r *run) addBallast() (ballast []canary) {
 	for range ballastFiles {
 		ballast = append(ballast, r.storeCanary(ballastChunks, r.live...))
+	}
+	for _, c := range ballast {
+		r.awaitCopiesOf(canaryNamespace, c.root, len(r.live))
 	}
 	return ballast
 }
