@@ -173,7 +173,8 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 	n.storeOffer = trackerseam.NewOffer(trackerseam.Store{Packs: scrubbedPacks{&n.ops}, Losses: func() packloss.Source { return n.losses }})
 	n.gc, n.blockReader, n.userPins = newGCScheduler(n), blockReader{&n.ops}, userPins{n}
 	if link != nil {
-		*link = nodeseam.Local{LastGC: n.gc.lastOutcome, KeepOnArrival: n.keepOnArrival, Kept: n.gc.noteKept, Trees: knownTrees{&n.ops}}
+		*link = nodeseam.Local{LastGC: n.gc.lastOutcome, KeepOnArrival: n.keepOnArrival, Kept: n.gc.noteKept, Littered: n.Littered,
+			Trees: knownTrees{&n.ops}}
 	}
 	return n, nil
 }

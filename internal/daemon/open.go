@@ -470,7 +470,7 @@ func (d *Daemon) completedGCs() uint64 {
 // noteGarbage tells the node that it has new garbage, so that it runs GC on a full disk although
 // nothing was unpinned.
 func (d *Daemon) noteGarbage() {
-	if n, ok := d.node.(interface{ Littered() }); ok {
-		n.Littered()
+	if d.localNode.Littered != nil {
+		d.localNode.Littered()
 	}
 }

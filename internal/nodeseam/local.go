@@ -16,6 +16,8 @@ type Local struct {
 	// KeepOnArrival is a gc.Watch. It may be called only from Config.Wanted.
 	KeepOnArrival func(ctx context.Context, block cid.Cid, pin api.Pin) error
 	// Kept says that GC keeps blocks which can become garbage without an unpin, so that a full disk is collected again.
-	Kept  func()
-	Trees mfstrees.List
+	Kept func()
+	// Littered says that the node has new garbage although nothing was unpinned.
+	Littered func()
+	Trees    mfstrees.List
 }
