@@ -99,6 +99,12 @@ func (r *run) readCanary(c canary) {
 	})
 }
 
+func (r *run) unpinCanaries(canaries []canary) {
+	for _, c := range canaries {
+		r.insist(func(ctx context.Context) error { return absent(ignore(r.admin(canaryNamespace).Unpin(ctx, c.root))) })
+	}
+}
+
 // awaitCopies waits until a pin is complete on as many live peers as the default replication asks for.
 func (r *run) awaitCopies(namespace string, root api.Cid) {
 	r.awaitCopiesOf(namespace, root, defaultCopies)

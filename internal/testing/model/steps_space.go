@@ -57,9 +57,7 @@ func (r *run) fillDisks(s Step) {
 	}
 	r.pinAbsent(s.Count)
 	lift := r.exhaustSpace(dies)
-	for _, c := range garbage {
-		r.insist(func(ctx context.Context) error { return absent(ignore(r.admin(canaryNamespace).Unpin(ctx, c.root))) })
-	}
+	r.unpinCanaries(garbage)
 	r.notef("  %d of %d files are unpinned", len(garbage), ballastFiles)
 	r.await(r.checkRoom)
 	kept = append(kept, r.storeCanary(2))

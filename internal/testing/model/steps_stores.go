@@ -34,7 +34,10 @@ func storeKinds() []kind {
 		{name: "put back", feature: stores, weight: 6, draw: drawFrom(Repository, Database), perform: (*run).putBack,
 			possible: func(r *run, _ Step) bool { return hasCopy(r) && r.exists(isStored) && r.survives(1, false) }},
 		{name: "absent store", feature: stores, weight: 2, perform: (*run).absentStore,
-			draw:     func(g generator, s *Step) { drawFrom(Database)(g, s); s.Count = oneOf(g.rng, 0, 3, 3) },
+			draw: func(g generator, s *Step) {
+				drawFrom(Database)(g, s)
+				s.Count, s.Force = oneOf(g.rng, 0, 3, 3), g.chance(50)
+			},
 			possible: func(r *run, s Step) bool { return isLive(r, s) && r.taken(s.Kind) == 0 }},
 	}
 }
@@ -129,20 +132,28 @@ func (r *run) checkNewerTree(p Peer) {
 	}
 }
 
-// absentStore runs a peer without one of its stores, and tries Count times to run a GC there once its pins have
-// failed. That loses nothing, not even the only copy of a file.
+// absentStore runs a peer without one of its stores, or with Force with an older copy of it, and tries Count times to
+// run a GC there once its pins have failed. That loses nothing, not even the only copy of a file beside garbage.
 func (r *run) absentStore(s Step) {
 	r.settle()
 	p, live := r.peer(s.Peer)
 	if !live {
 		return
 	}
-	lone := r.storeCanary(3, p)
+	replace := func(store Store) { r.storage().EmptyStore(p, store) }
+	if s.Force {
+		replace = r.storage().CopyStores(p)
+	}
+	var lone, garbage []canary
+	for range 3 {
+		lone, garbage = append(lone, r.storeCanary(3, p)), append(garbage, r.storeCanary(3, p))
+	}
 	var putBack func(Store)
 	r.whileStopped(p, func() {
 		putBack = r.storage().CopyStores(p)
-		r.storage().EmptyStore(p, Store(s.Name))
+		replace(Store(s.Name))
 	})
+	r.unpinCanaries(garbage)
 	clear(r.unpinned)
 	for range s.Count {
 		refusal := r.gcEverywhere().PeerMap[p.ID.String()].Error
@@ -152,7 +163,9 @@ func (r *run) absentStore(s Step) {
 		time.Sleep(30 * time.Second)
 	}
 	r.whileStopped(p, func() { putBack(Store(s.Name)) })
-	r.readCanary(lone)
+	for _, c := range lone {
+		r.readCanary(c)
+	}
 	r.removeCanaries()
 	r.unnoticed = true // the store lacks what the peer has fetched meanwhile
 	r.settle()

@@ -37,7 +37,7 @@ const (
 func (w *world) configureEmbedded(c *config.Config) {
 	c.IPFSPublic, c.IPFSAdmit, c.ScrubInterval = false, []string{w.Origin.ID().String()}, time.Hour
 	for i := range w.options.Disks {
-		c.IPFSDisks = append(c.IPFSDisks, fmt.Sprintf("/disks/%d", i))
+		c.IPFSDisks = append(c.IPFSDisks, fmt.Sprint(disksDir, i))
 	}
 }
 

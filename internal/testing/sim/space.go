@@ -9,6 +9,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 )
 
+// disksDir has the directories of ipfs.disks.
+const disksDir = "/disks/"
+
 // spaceLimit has the disks that take packs. The database does not count, because its log would outweigh a test's blocks.
 type spaceLimit []limitedDisk
 
@@ -34,6 +37,7 @@ func (p *Peer) LimitPacks(room int64) (lift func()) {
 }
 
 // limitedFS reports the free space that the packs leave on a limited disk, plus what the node keeps free.
+// Packs count on the other disks of ipfs.disks too, so that the node spreads them as on real ones.
 type limitedFS struct {
 	vfs.FS
 	raw   vfs.FS // without faults
@@ -49,5 +53,10 @@ func (f limitedFS) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 			}
 		}
 	}
-	return f.FS.GetDiskUsage(path)
+	usage, err := f.FS.GetDiskUsage(path)
+	if strings.HasPrefix(path, disksDir) {
+		packs := min(uint64(sizeOf(f.raw, packsIn(f.raw, path))), usage.AvailBytes)
+		usage.UsedBytes, usage.AvailBytes = usage.UsedBytes+packs, usage.AvailBytes-packs
+	}
+	return usage, err
 }
