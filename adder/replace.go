@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/sickness"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -32,7 +33,7 @@ type silence struct {
 
 // open adds a destination, and watches it.
 func (s *sink) open(ctx context.Context, id peer.ID) {
-	t := s.adder.openTarget(ctx, id, s.sent.batches)
+	t := s.adder.openTarget(writeowner.Join(ctx, s.owner), id, s.sent.batches)
 	s.targets = append(s.targets, t)
 	if s.adder.deps.Probe != nil {
 		go s.watch(ctx, t)

@@ -3,6 +3,7 @@ package adder
 import (
 	"bytes"
 	"context"
+	"hash/crc32"
 	"iter"
 	"maps"
 	"slices"
@@ -20,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/affinity"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
 // reusing is a tenant's world whose peers report their blocks. first and second hold the pin old, a
@@ -108,7 +110,7 @@ func (w *reusing) run(content []byte, params api.AddParams) (root api.AddedOutpu
 	}}
 	a.deps.Open = func(ctx context.Context, id peer.ID) (Destination, error) {
 		d, err := w.openDestination(ctx, id)
-		return &bufferedStream{Destination: d, w: w}, err
+		return &bufferedStream{Destination: d, w: w, to: id}, err
 	}
 	a.deps.Block = func(ctx context.Context, c cid.Cid) ([]byte, error) {
 		for _, id := range all {
@@ -153,6 +155,7 @@ func (w *reusing) lose(n int, from ...peer.ID) {
 type bufferedStream struct {
 	Destination
 	w       *reusing
+	to      peer.ID
 	pending []api.Block
 }
 
@@ -165,6 +168,11 @@ func (s *bufferedStream) Put(_ context.Context, batch []api.Block) error {
 }
 
 func (s *bufferedStream) Drain() error { return s.Destination.Put(s.w.t.Context(), s.pending) }
+
+func (s *bufferedStream) Lease() writeowner.ID { return leaseOn(s.to) }
+
+// leaseOn returns the ID that a peer gives to its block stream.
+func leaseOn(id peer.ID) writeowner.ID { return writeowner.ID(crc32.ChecksumIEEE([]byte(id))) }
 
 func (s *bufferedStream) Flush() error {
 	if err := s.Drain(); err != nil {
@@ -179,15 +187,23 @@ type askedPeer struct {
 	id peer.ID
 }
 
-func (p askedPeer) Keep(ctx context.Context, cids []api.Cid) ([]bool, error) {
+// checkLease fails unless a call names the lease of the stream to its peer (INV-KEPT).
+func (p askedPeer) checkLease(lease writeowner.ID) {
+	if lease != leaseOn(p.id) {
+		p.w.t.Errorf("%s is asked under lease %d", p.id, lease)
+	}
+}
+
+func (p askedPeer) Keep(ctx context.Context, lease writeowner.ID, cids []api.Cid) ([]bool, error) {
+	p.checkLease(lease)
 	if p.w.asks.Add(1); p.id == p.w.older {
 		return nil, api.Errorf(api.CodeUnsupported, "unknown method")
 	}
-	return p.Server.Keep(ctx, cids)
+	return p.Server.Keep(ctx, lease, cids)
 }
 
 func (p askedPeer) Survey(ctx context.Context, survey reuse.Survey) iter.Seq2[reuse.Finding, error] {
-	switch p.id {
+	switch p.checkLease(survey.Lease); p.id {
 	case p.w.older:
 		return func(yield func(reuse.Finding, error) bool) {
 			yield(reuse.Finding{}, api.Errorf(api.CodeUnsupported, "unknown method"))

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/manifest"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -103,7 +104,7 @@ func (w *shardWriter) openOn(ctx context.Context, peers []peer.ID) (*openShard, 
 		return nil, api.Errorf(api.CodeOf(err), "protect a shard from garbage collection: %w", err)
 	}
 	s := w.adder.newSink(plan{params: api.AddParams{PinOptions: w.options}, wall: w.adder.deps.Wall}, w.memory)
-	s.placed, s.plan.params.Erasure = true, ""
+	s.placed, s.plan.params.Erasure, s.owner = true, "", writeowner.From(ctx).ID
 	for _, id := range peers {
 		s.open(ctx, id)
 	}

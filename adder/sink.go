@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/affinity"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
 // recentBlocks is how many CIDs each of the sets sink.recent and sink.older holds. A block in
@@ -46,6 +47,8 @@ type sink struct {
 	base     *api.Pin  // the pin that the add updates, or nil
 	affinity []peer.ID // the peers that probably have most of the content
 	complete []peer.ID // the destinations that have all blocks which a CAR omits; nil if the batches hold the entire content
+
+	owner writeowner.ID // of the lease of a shard, which the contexts of its add lack; otherwise zero
 
 	shards *shardWriter // if not nil, it gets the blocks, and the sink has no destinations
 	blocks uint64       // that it got

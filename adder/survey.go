@@ -34,8 +34,8 @@ func (s *sink) survey(ctx context.Context, root cid.Cid) (reuse.Finding, error) 
 	}
 	var all []*surveyed
 	for _, t := range slices.Clone(s.targets) {
-		one, written := &surveyed{target: t, done: make(chan struct{})}, make(chan struct{})
-		if err := s.await(ctx, t, &offer{written: written}, nil); err != nil {
+		one, written, question := &surveyed{target: t, done: make(chan struct{})}, make(chan struct{}), question
+		if err := s.await(ctx, t, &offer{written: written, lease: &question.Lease}, nil); err != nil {
 			return reuse.Finding{}, err
 		}
 		all = append(all, one)

@@ -20,6 +20,7 @@ import (
 	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -237,6 +238,7 @@ func (p *proxy) serveNodeCommand(w *responseWriter, r *http.Request, call kuborp
 		httprecorder.NoteDownload(r.Context())
 	}
 	w.expect(call, p.deps.Spools)
+	r = r.WithContext(writeowner.Join(r.Context(), writeowner.NoLease)) // no upload may keep the blocks of a put without a pin
 	p.deps.Node.ServeHTTP(w, call.Request(r))
 }
 

@@ -23,14 +23,16 @@ func (n *Node) KeepBlocks(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 		return nil, err
 	}
 	defer done()
-	// A call from another peer has no owner and so counts for all leases, which must not get the absent blocks too.
+	// A call of an earlier release counts for all leases of its peer, which must not get the absent blocks too.
 	present := make([]bool, len(cids))
+	var keys []string
 	for i, c := range cids {
 		size, err := o.blockSize(ctx, c)
 		if present[i] = err == nil && size >= 0; present[i] {
-			n.leases.Add(ctx, dag.Key(c))
+			keys = append(keys, dag.Key(c))
 		}
 	}
+	n.leases.Add(ctx, keys...)
 	if err := o.awaitRemovals(ctx); err != nil {
 		return nil, withCause(ctx, err)
 	}

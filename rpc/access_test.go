@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
 // stubHandler implements every service with empty replies.
@@ -114,8 +115,8 @@ type stubReuse struct{}
 
 func (stubReuse) Confirm(context.Context, reuse.PinRevision) (bool, error) { return false, nil }
 
-func (stubReuse) Has(context.Context, []api.Cid) ([]bool, error)  { return nil, nil }
-func (stubReuse) Keep(context.Context, []api.Cid) ([]bool, error) { return nil, nil }
+func (stubReuse) Has(context.Context, []api.Cid) ([]bool, error)                 { return nil, nil }
+func (stubReuse) Keep(context.Context, writeowner.ID, []api.Cid) ([]bool, error) { return nil, nil }
 func (stubReuse) Survey(context.Context, reuse.Survey) iter.Seq2[reuse.Finding, error] {
 	return func(func(reuse.Finding, error) bool) {}
 }

@@ -22,7 +22,7 @@ type BlockStream struct {
 	done    chan struct{}
 	err     error // transport error, valid once done is closed
 	waiting int   // batches sent and not yet acknowledged
-	sent    uint64
+	lease   writeowner.ID
 	flushed bool
 	broke   bool
 	failed  error
@@ -76,6 +76,10 @@ func (s *BlockStream) Drain() error {
 	return s.failed
 }
 
+// Lease identifies the stream's lease on the peer once an empty batch has been drained. It is zero for a peer of an
+// earlier release. It is for the packages of this module.
+func (s *BlockStream) Lease() writeowner.ID { return s.lease }
+
 // Close flushes, if necessary, and ends the stream.
 func (s *BlockStream) Close() error {
 	err := s.Flush()
@@ -120,7 +124,6 @@ func (s *BlockStream) send(batch api.BlockBatch) error {
 		select {
 		case s.batches <- batch:
 			s.waiting++
-			s.sent += uint64(len(batch.Blocks))
 			return nil
 		case reply, ok := <-s.replies:
 			if err := s.acknowledge(reply, ok); err != nil {
@@ -154,6 +157,9 @@ func (s *BlockStream) acknowledge(reply Reply[uint64], ok bool) error {
 	if reply.Err != nil {
 		return s.fail(reply.Err)
 	}
+	if id := writeowner.ID(reply.Value); id >= writeowner.MinID {
+		s.lease = id
+	}
 	s.waiting--
 	return nil
 }
@@ -173,10 +179,14 @@ func (s *BlockStream) fail(err error) error {
 // PutBlocks stores batches until one has End set. It acknowledges each once it is written, and the
 // last once all are durable. GC is blocked on this peer until the sender, having created the pin,
 // closes the stream (INV-KEPT), or until the stream is idle for blockIdleTimeout.
+//
+// A reply counts the blocks so far, but that to an empty batch before the last identifies the lease. It
+// cannot have a field for this, because earlier releases refuse unknown ones. None reads the count.
 func (s *nodeService) PutBlocks(ctx context.Context, in <-chan api.BlockBatch, out chan<- Reply[uint64]) error {
 	defer close(out)
-	from, _ := sender(ctx) // only for the name
-	ctx = writeowner.With(ctx, "an add through peer "+from.String())
+	from, _ := sender(ctx) // every transport sets it
+	owner := writeowner.New("an add through peer "+from.String(), from)
+	ctx = owner.In(ctx)
 	release, err := s.handler.Lease(ctx)
 	if err != nil {
 		select {
@@ -208,6 +218,9 @@ func (s *nodeService) PutBlocks(ctx context.Context, in <-chan api.BlockBatch, o
 		}
 		stored += uint64(len(batch.Blocks))
 		reply := Reply[uint64]{Value: stored, Err: api.AsError(err)}
+		if len(batch.Blocks) == 0 && !batch.End {
+			reply.Value = uint64(owner.ID)
+		}
 		select {
 		case out <- reply:
 		case <-ctx.Done():

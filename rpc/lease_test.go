@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -15,6 +16,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/test"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
 // leaseCounter counts held leases and signals each release.
@@ -164,6 +167,95 @@ func TestSenderLearnsOfALostLease(t *testing.T) {
 			t.Errorf("the peer %s: %v; it broke off: %v", how, err, s.Broke())
 		}
 	}
+}
+
+// ownerLog reports the owner of each lease, and of each call that reuses blocks.
+type ownerLog struct {
+	stubHandler
+	owners chan writeowner.Owner
+}
+
+func (l ownerLog) Lease(ctx context.Context) (func(), error) {
+	l.owners <- writeowner.From(ctx)
+	return func() {}, nil
+}
+
+// keeperLog is the node of an ownerLog.
+type keeperLog struct {
+	reuse.Node
+	owners chan writeowner.Owner
+}
+
+func (l keeperLog) KeepBlocks(ctx context.Context, _ []cid.Cid) ([]bool, error) {
+	l.owners <- writeowner.From(ctx)
+	return nil, nil
+}
+
+func (l keeperLog) KeepDAG(ctx context.Context, _ reuse.Survey, _ func(uint64) error) (reuse.Finding, error) {
+	l.owners <- writeowner.From(ctx)
+	return reuse.Finding{Done: true}, nil
+}
+
+// drained opens a stream and waits for the reply to one batch.
+func drained(t *testing.T, c *Client, to peer.ID, batch ...api.Block) *BlockStream {
+	s := c.OpenBlocks(t.Context(), to)
+	t.Cleanup(s.Abort)
+	if err := errors.Join(s.Put(batch), s.Drain()); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// Reused blocks count for the stream that a call names. A call of an earlier release names none, and counts
+// for all streams of its peer (INV-KEPT).
+func TestReuseCountsForItsStream(t *testing.T) {
+	for _, onlyRPC := range []bool{false, true} {
+		callee, owners, services := newHost(t), make(chan writeowner.Owner, 1), stubServices()
+		services.Node, services.Reuse = ownerLog{owners: owners}, reuse.Server{Node: keeperLog{owners: owners}}
+		served := callee
+		if onlyRPC {
+			served = rpcOnly{callee}
+		}
+		if _, err := Serve(served, services, func(peer.ID) Role { return Learner }); err != nil {
+			t.Fatal(err)
+		}
+		connect := func() *Client {
+			caller := newHost(t)
+			caller.Peerstore().AddAddrs(callee.ID(), callee.Addrs(), time.Hour)
+			return NewClient(NewTransport(caller))
+		}
+		c, to := connect(), callee.ID()
+		id, own := drained(t, c, to).Lease(), <-owners
+		drained(t, c, to)
+		sibling := <-owners
+		drained(t, connect(), to)
+		foreign := <-owners
+		for _, lease := range []writeowner.ID{id, 0} {
+			check := func(call string, err error) {
+				if err != nil {
+					t.Fatal(err)
+				}
+				if w := <-owners; !own.Covers(w) || sibling.Covers(w) != (lease == 0) || foreign.Covers(w) || id == 0 {
+					t.Errorf("%s under lease %d of %+v belongs to %+v", call, lease, own, w)
+				}
+			}
+			_, err := c.Reuse(to).Keep(t.Context(), lease, nil)
+			check("Keep", err)
+			for _, err := range c.Reuse(to).Survey(t.Context(), reuse.Survey{Lease: lease}) {
+				check("Survey", err)
+			}
+		}
+	}
+}
+
+// An earlier release replies only with counts.
+func TestCountIsNoLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, to := (&leaseCounter{ended: make(chan struct{}, 1)}).open(t)
+		if id := drained(t, c, to, api.Block{}).Lease(); id != 0 {
+			t.Errorf("the lease is %d", id)
+		}
+	})
 }
 
 // rpcOnly is a host without the blocks protocol.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
 const serviceReuse = "Reuse"
@@ -25,8 +26,11 @@ func (c reuseClient) Has(ctx context.Context, cids []api.Cid) ([]bool, error) {
 	return call[[]api.Cid, []bool](ctx, c.client, c.to, serviceReuse, "Has", cids)
 }
 
-func (c reuseClient) Keep(ctx context.Context, cids []api.Cid) ([]bool, error) {
-	return call[[]api.Cid, []bool](ctx, c.client, c.to, serviceReuse, "Keep", cids)
+func (c reuseClient) Keep(ctx context.Context, lease writeowner.ID, cids []api.Cid) ([]bool, error) {
+	if lease == 0 {
+		return call[[]api.Cid, []bool](ctx, c.client, c.to, serviceReuse, "Keep", cids)
+	}
+	return call[reuse.KeepRequest, []bool](ctx, c.client, c.to, serviceReuse, "KeepFor", reuse.KeepRequest{Lease: lease, Cids: cids})
 }
 
 func (c reuseClient) Survey(ctx context.Context, survey reuse.Survey) iter.Seq2[reuse.Finding, error] {
@@ -52,11 +56,21 @@ func (s *reuseService) Has(ctx context.Context, cids []api.Cid, out *Reply[[]boo
 	return out.set(s.handler.Has(ctx, cids))
 }
 
+// ofSender makes a call that names no lease count for all block streams of the calling peer.
+func ofSender(ctx context.Context) context.Context {
+	from, _ := sender(ctx) // without one it counts for every lease
+	return writeowner.Owner{Peer: from}.In(ctx)
+}
+
 func (s *reuseService) Keep(ctx context.Context, cids []api.Cid, out *Reply[[]bool]) error {
+	return s.KeepFor(ctx, reuse.KeepRequest{Cids: cids}, out)
+}
+
+func (s *reuseService) KeepFor(ctx context.Context, r reuse.KeepRequest, out *Reply[[]bool]) error {
 	if s.handler == nil {
 		return out.set(nil, errNoReuse())
 	}
-	return out.set(s.handler.Keep(ctx, cids))
+	return out.set(s.handler.Keep(ofSender(ctx), r.Lease, r.Cids))
 }
 
 func (s *reuseService) Survey(ctx context.Context, in <-chan reuse.Survey, out chan<- Frame[reuse.Finding]) error {
@@ -64,7 +78,7 @@ func (s *reuseService) Survey(ctx context.Context, in <-chan reuse.Survey, out c
 		if s.handler == nil {
 			return noSurvey
 		}
-		return s.handler.Survey(ctx, survey)
+		return s.handler.Survey(ofSender(ctx), survey)
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
 // MaxCids is the most blocks that one call may ask about.
@@ -41,6 +42,12 @@ type Server struct {
 	Repair func(cid.Cid)
 }
 
+// KeepRequest has the arguments of Peer.Keep.
+type KeepRequest struct {
+	Lease writeowner.ID
+	Cids  []api.Cid
+}
+
 // PinRevision identifies one state of a pin.
 type PinRevision struct {
 	Cid      api.Cid
@@ -65,8 +72,8 @@ func (s Server) Has(ctx context.Context, cids []api.Cid) ([]bool, error) {
 }
 
 // Keep calls Keeper.KeepBlocks.
-func (s Server) Keep(ctx context.Context, cids []api.Cid) ([]bool, error) {
-	return lookUp(ctx, cids, s.keeper().KeepBlocks)
+func (s Server) Keep(ctx context.Context, lease writeowner.ID, cids []api.Cid) ([]bool, error) {
+	return lookUp(writeowner.Join(ctx, lease), cids, s.keeper().KeepBlocks)
 }
 
 func lookUp(ctx context.Context, cids []api.Cid, in func(context.Context, []cid.Cid) ([]bool, error)) ([]bool, error) {
@@ -91,7 +98,7 @@ func (s Server) Survey(ctx context.Context, survey Survey) iter.Seq2[Finding, er
 			survey.Base = api.Cid{}
 		}
 		wanted := true
-		found, err := s.keeper().KeepDAG(ctx, survey, func(bytes uint64) error {
+		found, err := s.keeper().KeepDAG(writeowner.Join(ctx, survey.Lease), survey, func(bytes uint64) error {
 			if wanted = wanted && yield(Finding{Bytes: bytes}, nil); !wanted {
 				return errAbandoned
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
 const (
@@ -25,6 +26,8 @@ type Survey struct {
 	Base api.Cid
 	// Verify asks to hash every block. Otherwise leaves need only be present, as for a pin.
 	Verify bool
+	// Lease protects the DAG; see Peer. Earlier releases neither send nor read it.
+	Lease writeowner.ID
 }
 
 // Finding is the progress of a survey, or its result.

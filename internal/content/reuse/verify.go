@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -163,7 +164,8 @@ func (v *verification) ask(ctx context.Context, r replica) outcome {
 	defer cancel()
 	silence := time.AfterFunc(silenceLimit, cancel)
 	defer silence.Stop()
-	for finding, err := range v.peers.At(r.holder).Survey(ctx, Survey{Root: r.root, Namespace: v.Namespace, Verify: true}) {
+	survey := Survey{Root: r.root, Namespace: v.Namespace, Verify: true, Lease: writeowner.NoLease} // the pin keeps the blocks
+	for finding, err := range v.peers.At(r.holder).Survey(ctx, survey) {
 		switch silence.Reset(silenceLimit); {
 		case ctx.Err() != nil, api.CodeOf(err) == api.CodeUnavailable:
 			return silent

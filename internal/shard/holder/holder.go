@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 )
 
@@ -84,7 +85,7 @@ func (n *Node) copyRoot(ctx context.Context, root cid.Cid) error {
 		if err != nil {
 			return err
 		}
-		_ = n.Store.PutBlocks(ctx, []blocks.Block{block})
+		_ = n.Store.PutBlocks(writeowner.Join(ctx, writeowner.NoLease), []blocks.Block{block})
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/shard/decode"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/manifest"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/stripe"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
 // lookupBatch is how many blocks are looked up at a time. More than that need one of the tracker's workers.
@@ -38,7 +39,7 @@ func (n *Node) fetchCoded(ctx context.Context, pin api.Pin, holders []peer.AddrI
 	more func(context.Context) error) error {
 	r := rebuild{Rebuilder: n.Rebuilder, pin: pin, position: slices.Index(pin.Stripe.Shards, pin.Cid), progress: progress, more: more, release: func() {}}
 	defer func() { r.release() }()
-	if err := r.run(ctx); err != nil {
+	if err := r.run(writeowner.With(ctx, "the rebuild of shard "+pin.Cid.String())); err != nil {
 		return fmt.Errorf("rebuild shard %s: %w", pin.Cid, err)
 	}
 	return n.Node.Fetch(ctx, pin, holders, progress, r.more)

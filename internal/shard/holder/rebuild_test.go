@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/decode"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/stripe"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 )
 
@@ -21,6 +22,7 @@ type shardNode struct {
 	pintracker.Node
 	local, siblings map[string][]byte // by multihash
 	room, leases    int
+	owner           writeowner.Owner // of the last lease
 }
 
 func (n *shardNode) LocalBlock(_ context.Context, c cid.Cid) ([]byte, error) {
@@ -30,9 +32,9 @@ func (n *shardNode) LocalBlock(_ context.Context, c cid.Cid) ([]byte, error) {
 	return nil, api.ErrNotFound
 }
 
-func (n *shardNode) PutBlocks(_ context.Context, batch []blocks.Block) error {
-	if len(n.local)+len(batch) > n.room || n.leases == 0 {
-		return api.Errorf(api.CodeNoSpace, "no room, or no lease")
+func (n *shardNode) PutBlocks(ctx context.Context, batch []blocks.Block) error {
+	if len(n.local)+len(batch) > n.room || n.leases == 0 || n.owner.ID == 0 || writeowner.From(ctx) != n.owner {
+		return api.Errorf(api.CodeNoSpace, "no room, or no lease of its own")
 	}
 	for _, b := range batch {
 		n.local[string(b.Cid().Hash())] = b.RawData()
@@ -47,8 +49,8 @@ func (n *shardNode) Has(_ context.Context, cids []cid.Cid) (has []bool, _ error)
 	return has, nil
 }
 
-func (n *shardNode) Lease(context.Context) (func(), error) {
-	n.leases++
+func (n *shardNode) Lease(ctx context.Context) (func(), error) {
+	n.leases, n.owner = n.leases+1, writeowner.From(ctx)
 	return func() { n.leases-- }, nil
 }
 

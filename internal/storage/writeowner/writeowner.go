@@ -1,21 +1,67 @@
 package writeowner
 
-import "context"
+import (
+	"context"
+	"math"
+	"sync/atomic"
 
-// Owner is one request. Owners are compared by address.
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// Owner is one request, or without an ID any request of Peer.
 type Owner struct {
-	Name string // for an operator, such as "an add in namespace alice"
+	Name string  // for an operator, such as "an add in namespace alice"
+	Peer peer.ID // the member that has sent the request; empty for a request of this peer
+	ID   ID
+}
+
+// ID identifies a request within one process. Zero means that the request is unknown.
+type ID uint64
+
+const (
+	// MinID is the lowest ID. It is above any count of blocks, so that a message can carry either.
+	MinID ID = 1 << 63
+	// NoLease is the ID of a request that needs no protection.
+	NoLease ID = math.MaxUint64
+)
+
+var issued atomic.Uint64
+
+// New returns the Owner of a new request.
+func New(name string, from peer.ID) Owner {
+	return Owner{Name: name, Peer: from, ID: MinID + ID(issued.Add(1))}
+}
+
+// Covers reports whether a lease of o must protect a write. It does unless the write is known to be of another
+// request: programs may call Node.Lease and Node.PutBlocks with unrelated contexts (INV-KEPT).
+func (o Owner) Covers(write Owner) bool {
+	switch {
+	case o.ID == 0:
+		return true
+	case write.ID != 0:
+		return write.ID == o.ID
+	}
+	return write.Peer == "" || write.Peer == o.Peer
 }
 
 type key struct{}
 
-// With returns a context whose leases and writes belong to a new Owner.
-func With(ctx context.Context, name string) context.Context {
-	return context.WithValue(ctx, key{}, &Owner{name})
+// In returns a context whose leases and writes belong to o.
+func (o Owner) In(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, o) }
+
+// With returns a context whose leases and writes belong to a new request of this peer.
+func With(ctx context.Context, name string) context.Context { return New(name, "").In(ctx) }
+
+// Join returns a context whose writes belong to an existing request. If id is zero it returns ctx.
+func Join(ctx context.Context, id ID) context.Context {
+	if id == 0 {
+		return ctx
+	}
+	return Owner{ID: id}.In(ctx)
 }
 
-// From returns the Owner of ctx, or nil.
-func From(ctx context.Context) *Owner {
-	owner, _ := ctx.Value(key{}).(*Owner)
+// From returns the Owner of ctx, or the zero Owner.
+func From(ctx context.Context) Owner {
+	owner, _ := ctx.Value(key{}).(Owner)
 	return owner
 }

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"hash/maphash"
 	"slices"
@@ -14,64 +15,60 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// maxExact is how many blocks of a set are listed, at about 60 bytes each. The others go to a Bloom filter, at 2 to 4
+// maxExact is how many blocks of a lease are listed, at about 60 bytes each. The others go to a Bloom filter, at 2 to 4
 // bytes each, which is too large for the many small adds and too slow if GC had to ask one for each.
 const maxExact = 4096
 
-// Unowned names the leases and writes that have no writeowner.Owner.
+// Unowned names the leases that have no writeowner.Owner.
 const Unowned = "other writes in progress"
 
-// Table has the leases of a node. A write belongs to the open leases of its owner. If there is none, it may be part of
-// any request, and so belongs to all open leases. GC skips these blocks, so it need not wait for a moment without adds.
+// Table has the leases of a node. A write belongs to the open leases whose owners cover it, usually one or none. GC
+// skips these blocks, so it need not wait for a moment without adds.
 type Table struct {
 	linger time.Duration
 	seed   maphash.Seed
 
-	mu     sync.Mutex
-	open   map[*writeowner.Owner][]*lease
-	ended  []*lease // those with sets that have not expired, oldest first
-	shared *set     // every open lease has it; nil until a write needs it
-	exact  map[uint64][]*set
-	large  map[*set]bool // the sets with a filter or DAGs
+	mu    sync.Mutex
+	open  []*lease // oldest first
+	ended []*lease // those that protect something and have not expired, oldest first
+	exact map[uint64][]*lease
+	large map[*lease]bool // those with a filter or DAGs
 }
 
 type lease struct {
+	owner          writeowner.Owner
 	begun, expires time.Time
-	own            *set // nil until a write needs it
-	sets           []*set
-}
 
-// set is what some leases protect.
-type set struct {
-	name   string
-	leases int
 	hashes []uint64
 	filter bloom.Set
 	roots  []cid.Cid
 }
 
+func (l *lease) name() string { return cmp.Or(l.owner.Name, Unowned) }
+
 // NewTable returns a Table whose leases last until linger after they end.
 func NewTable(linger time.Duration) *Table {
-	return &Table{linger: linger, seed: maphash.MakeSeed(), open: map[*writeowner.Owner][]*lease{}, exact: map[uint64][]*set{}, large: map[*set]bool{}}
+	return &Table{linger: linger, seed: maphash.MakeSeed(), exact: map[uint64][]*lease{}, large: map[*lease]bool{}}
 }
 
 // Begin opens a lease for the owner of ctx. end is idempotent.
 func (t *Table) Begin(ctx context.Context) (end func()) {
-	owner, l := writeowner.From(ctx), &lease{begun: time.Now()}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.open[owner], t.shared = append(t.open[owner], l), nil
+	l := &lease{owner: writeowner.From(ctx), begun: time.Now()}
+	t.open = append(t.open, l)
 	return sync.OnceFunc(func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if t.open[owner] = slices.DeleteFunc(t.open[owner], func(other *lease) bool { return other == l }); len(t.open[owner]) == 0 {
-			delete(t.open, owner)
-		}
-		if t.shared = nil; len(l.sets) > 0 {
+		if t.open = without(t.open, l); len(l.hashes)+len(l.roots) > 0 {
 			l.expires, t.ended = time.Now().Add(t.linger), append(t.ended, l)
 			time.AfterFunc(t.linger, t.expire)
 		}
 	})
+}
+
+func without(leases []*lease, l *lease) []*lease {
+	return slices.DeleteFunc(leases, func(other *lease) bool { return other == l })
 }
 
 // expire drops the leases whose time is over.
@@ -85,88 +82,61 @@ func (t *Table) expire() {
 }
 
 func (t *Table) drop(l *lease) {
-	for _, s := range l.sets {
-		if s.leases--; s.leases > 0 {
-			continue
-		}
-		delete(t.large, s)
-		for _, hash := range s.hashes {
-			if t.exact[hash] = slices.DeleteFunc(t.exact[hash], func(other *set) bool { return other == s }); len(t.exact[hash]) == 0 {
-				delete(t.exact, hash)
-			}
+	delete(t.large, l)
+	for _, hash := range l.hashes {
+		if t.exact[hash] = without(t.exact[hash], l); len(t.exact[hash]) == 0 {
+			delete(t.exact, hash)
 		}
 	}
 }
 
-// setsFor returns the sets that a write belongs to. The caller holds mu.
-func (t *Table) setsFor(ctx context.Context) (sets []*set) {
-	if owner := writeowner.From(ctx); owner != nil {
-		for _, l := range t.open[owner] {
-			if l.own == nil {
-				l.own = &set{name: owner.Name, leases: 1}
-				l.sets = append(l.sets, l.own)
-			}
-			sets = append(sets, l.own)
+// eachCovering calls do, under mu, for the open leases that a write belongs to.
+func (t *Table) eachCovering(ctx context.Context, do func(*lease)) {
+	write := writeowner.From(ctx)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, l := range t.open {
+		if l.owner.Covers(write) {
+			do(l)
 		}
 	}
-	if len(sets) > 0 || len(t.open) == 0 {
-		return sets
-	}
-	if t.shared == nil {
-		t.shared = &set{name: Unowned}
-		for _, leases := range t.open {
-			for _, l := range leases {
-				l.sets, t.shared.leases = append(l.sets, t.shared), t.shared.leases+1
-			}
-		}
-	}
-	return []*set{t.shared}
 }
 
 // Add protects blocks that are about to be written or reused, by multihash.
 func (t *Table) Add(ctx context.Context, keys ...string) {
-	if len(keys) == 0 {
-		return
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, s := range t.setsFor(ctx) {
+	t.eachCovering(ctx, func(l *lease) {
 		for _, key := range keys {
-			t.addTo(s, key)
+			t.addTo(l, key)
 		}
-	}
+	})
 }
 
-func (t *Table) addTo(s *set, key string) {
-	if len(s.hashes) < maxExact {
-		if hash := maphash.String(t.seed, key); !slices.Contains(t.exact[hash], s) {
-			s.hashes, t.exact[hash] = append(s.hashes, hash), append(t.exact[hash], s)
+func (t *Table) addTo(l *lease, key string) {
+	if len(l.hashes) < maxExact {
+		if hash := maphash.String(t.seed, key); !slices.Contains(t.exact[hash], l) {
+			l.hashes, t.exact[hash] = append(l.hashes, hash), append(t.exact[hash], l)
 		}
 		return
 	}
-	if !s.filter.IsComplete() {
-		s.filter.Begin(0)
-		s.filter.Complete()
-		t.large[s] = true
+	if !l.filter.IsComplete() {
+		l.filter.Begin(0)
+		l.filter.Complete()
+		t.large[l] = true
 	}
-	s.filter.Add(key)
+	l.filter.Add(key)
 }
 
 // AddRoot protects the local blocks of a DAG that an add uses without writing them.
 func (t *Table) AddRoot(ctx context.Context, root cid.Cid) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, s := range t.setsFor(ctx) {
-		s.roots, t.large[s] = append(s.roots, root), true
-	}
+	t.eachCovering(ctx, func(l *lease) { l.roots, t.large[l] = append(l.roots, root), true })
 }
 
 // Roots returns the protected DAGs.
 func (t *Table) Roots() (roots []cid.Cid) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for s := range t.large {
-		roots = append(roots, s.roots...)
+	for l := range t.large {
+		roots = append(roots, l.roots...)
 	}
 	return roots
 }
@@ -175,12 +145,12 @@ func (t *Table) Roots() (roots []cid.Cid) {
 func (t *Table) Holder(key string) (name string, held bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if sets := t.exact[maphash.String(t.seed, key)]; len(sets) > 0 {
-		return sets[0].name, true
+	if leases := t.exact[maphash.String(t.seed, key)]; len(leases) > 0 {
+		return leases[0].name(), true
 	}
-	for s := range t.large {
-		if s.filter.IsComplete() && s.filter.May(key) {
-			return s.name, true
+	for l := range t.large {
+		if l.filter.IsComplete() && l.filter.May(key) {
+			return l.name(), true
 		}
 	}
 	return "", false
@@ -194,10 +164,8 @@ func (t *Table) AwaitExpiry(ctx context.Context) error {
 	if len(t.ended) > 0 {
 		wait = time.Until(t.ended[len(t.ended)-1].expires)
 	}
-	for _, leases := range t.open {
-		if time.Since(leases[len(leases)-1].begun) < t.linger {
-			wait = 0
-		}
+	if len(t.open) > 0 && time.Since(t.open[len(t.open)-1].begun) < t.linger {
+		wait = 0
 	}
 	t.mu.Unlock()
 	if wait > 0 {

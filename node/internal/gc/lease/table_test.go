@@ -3,11 +3,13 @@ package lease
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
@@ -17,10 +19,11 @@ const linger = 10 * time.Second
 // A block is protected exactly as long as a lease that it belongs to is open or lingers.
 func TestLeasesCoverTheirOwnBlocks(t *testing.T) {
 	type add struct {
-		write func(key string)
+		owner writeowner.Owner
 		end   func()
 		until time.Time // zero while it is open
 	}
+	peers := []peer.ID{"", "a", "b"}
 	for seed := range uint64(100) {
 		synctest.Test(t, func(t *testing.T) {
 			r, table := rand.New(rand.NewPCG(seed, 1)), NewTable(linger)
@@ -37,15 +40,22 @@ func TestLeasesCoverTheirOwnBlocks(t *testing.T) {
 					open[i].until = time.Now().Add(linger)
 					open = append(open[:i], open[i+1:]...)
 				case action == 1:
-					ctx := writeowner.With(t.Context(), fmt.Sprint(step))
-					open = append(open, &add{write: func(key string) { table.Add(ctx, key) }, end: table.Begin(ctx)})
-				case action == 2 || len(open) == 0:
-					table.Add(writeowner.With(t.Context(), "without a lease"), key)
-					needed[key] = append(needed[key], open...)
+					owner := writeowner.New(fmt.Sprint(step), peers[r.IntN(len(peers))])
+					if r.IntN(4) == 0 {
+						owner = writeowner.Owner{}
+					}
+					open = append(open, &add{owner: owner, end: table.Begin(owner.In(t.Context()))})
 				default:
-					a := open[r.IntN(len(open))]
-					a.write(key)
-					needed[key] = append(needed[key], a)
+					write, needs := writeowner.New("without a lease", ""), func(*add) bool { return false }
+					if action == 2 { // of an earlier release, or of a program that names no request
+						write = writeowner.Owner{Peer: peers[r.IntN(len(peers))]}
+						needs = func(a *add) bool { return write.Peer == "" || a.owner.Peer == write.Peer }
+					} else if action > 3 && len(open) > 0 {
+						writer := open[r.IntN(len(open))]
+						write, needs = writer.owner, func(a *add) bool { return a == writer || writer.owner.ID == 0 }
+					}
+					table.Add(write.In(t.Context()), key)
+					needed[key] = append(needed[key], slices.DeleteFunc(slices.Clone(open), func(a *add) bool { return !needs(a) && a.owner.ID != 0 })...)
 				}
 				time.Sleep(time.Second + time.Millisecond)
 				for key, adds := range needed {
@@ -104,7 +114,7 @@ func TestAwaitExpiry(t *testing.T) {
 			table.Add(ctx, "a")
 		}
 		waits("idle", 0)
-		defer table.Begin(t.Context())()
+		defer table.Begin(writeowner.With(t.Context(), "slow"))()
 		time.Sleep(linger)
 		add()
 		waits("beside a slow upload", linger)
