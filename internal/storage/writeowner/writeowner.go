@@ -3,7 +3,7 @@ package writeowner
 import (
 	"context"
 	"math"
-	"sync/atomic"
+	"math/rand/v2"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 )
@@ -15,7 +15,7 @@ type Owner struct {
 	ID   ID
 }
 
-// ID identifies a request within one process. Zero means that the request is unknown.
+// ID is a random number that identifies a request. Zero means that the request is unknown.
 type ID uint64
 
 const (
@@ -25,11 +25,9 @@ const (
 	NoLease ID = math.MaxUint64
 )
 
-var issued atomic.Uint64
-
 // New returns the Owner of a new request.
 func New(name string, from peer.ID) Owner {
-	return Owner{Name: name, Peer: from, ID: MinID + ID(issued.Add(1))}
+	return Owner{Name: name, Peer: from, ID: MinID + rand.N(NoLease-MinID)}
 }
 
 // Covers reports whether a lease of o must protect a write. It does unless the write is known to be of another
