@@ -72,7 +72,7 @@ func shardWarning(asked *api.PinOptions, pin *api.Pin) string {
 			"'cluster-ctl pin convert --to whole' makes whole copies.", pin.Cid)
 	case asked.Erasure != "" && asked.Erasure != pin.Sharding.Target().Erasure:
 		return fmt.Sprintf("%s keeps its present shards for now. 'cluster-ctl pin convert' gives it erasure code %s, or says why it cannot.", pin.Cid, asked.Erasure)
-	case pin.Sharding.Erasure != "" && asked.ReplicationFactorMin > pin.Sharding.Erasure.Copies():
+	case asked.Mode != api.ModeDirect && exceedsCode(asked.ReplicationFactorMin, *pin): // a direct pin adds only holders of the root
 		return fmt.Sprintf("%s has erasure code %s, and will be converted to a form that is as safe as %d replicas.",
 			pin.Cid, pin.Sharding.Erasure, asked.ReplicationFactorMin)
 	case pin.Sharding.Erasure != "" && pin.Sharding.Next == nil && asked.Erasure == "" && (asked.Shard || asked.ReplicationFactorMax != 0):

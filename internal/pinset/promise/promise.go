@@ -93,8 +93,12 @@ type Wanted struct {
 
 // Derive returns what claims need together, in whatever order they came.
 func Derive(claims []api.Claim) (w Wanted) {
+	minimum := 0 // of the depth-limited claims: only the shards have their blocks, while each holder has the root
 	for i := range claims {
-		if claims[i].Options.Mode.MaxDepth() >= 0 {
+		if depth := claims[i].Options.Mode.MaxDepth(); depth >= 0 {
+			if depth > 0 {
+				minimum = max(minimum, claims[i].Options.ReplicationFactorMin)
+			}
 			continue
 		}
 		p := Of(&claims[i])
@@ -104,6 +108,7 @@ func Derive(claims []api.Claim) (w Wanted) {
 			w.Everywhere = true
 		}
 	}
+	w.Promise = w.WithCopies(minimum)
 	w.InShards = w.InShards.WithCopies(w.Copies)
 	return w
 }

@@ -15,7 +15,8 @@ func claim(form api.Form, lo, hi int) api.Claim {
 
 func TestForms(t *testing.T) {
 	coded, whole := claim("4+2", 1, 2), claim(api.FormWhole, 1, 2)
-	direct := api.Claim{Form: api.FormWhole, Options: api.PinOptions{Mode: api.ModeDirect, ReplicationFactorMax: 9}}
+	direct, levels := claim(api.FormWhole, 9, 9), claim(api.FormWhole, 4, 9)
+	direct.Options.Mode, levels.Options.Mode = api.ModeDirect, "recursive-1"
 	seven := Cluster{Live: 7}
 	for _, test := range []struct {
 		name    string
@@ -27,6 +28,8 @@ func TestForms(t *testing.T) {
 	}{
 		{"a direct claim has no say", []api.Claim{coded, direct}, seven, false, "4+2", Promise{"4+2", 3}},
 		{"a minimum adds parity", []api.Claim{claim("4+2", 4, 4)}, seven, false, "4+2", Promise{"3+3", 4}},
+		{"also that of a depth-limited claim", []api.Claim{levels, coded}, seven, false, "4+2", Promise{"3+3", 4}},
+		{"and beside whole copies", []api.Claim{levels, coded, whole}, seven, false, "4+2", Promise{"3+3", 4}},
 		{"two codes", []api.Claim{coded, claim("4+1", 1, 2)}, seven, false, "4+2", Promise{"3+2", 3}},
 		{"no code keeps both", []api.Claim{coded, claim("2+1", 1, 2)}, seven, false, "4+2", Promise{api.FormShards, 3}},
 		{"whole copies stay", []api.Claim{coded, whole}, seven, false, api.FormWhole, Promise{api.FormWhole, 3}},

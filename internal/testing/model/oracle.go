@@ -246,7 +246,10 @@ func (r *run) report(id claimID) (rep report) {
 		if s.State == api.ShardsJoining && s.Survives >= 0 && rep.survives < 0 && fetches && r.claims[id].source == complete {
 			r.fail(Unrepaired, id, "the shards of %s are complete, and no holder shows it as pinned: %s", id, rep.text)
 		}
-		rep.survives, rep.width, rep.converting = s.Survives, s.Erasure.Width(), s.State != api.ShardsStored || s.Next != nil
+		if !r.claims[id].direct { // the shards are for a deeper claim, and each holder has the root
+			rep.survives = s.Survives
+		}
+		rep.width, rep.converting = s.Erasure.Width(), s.State != api.ShardsStored || s.Next != nil
 		rep.form = cmp.Or(string(s.Erasure), "shards")
 		if rep.text += fmt.Sprintf("%+v", *s); s.Next != nil {
 			rep.width = max(rep.width, s.Next.Erasure.Width())
@@ -280,8 +283,8 @@ func (r *run) checkSafety(safety map[claimID]int) *Failure {
 		}
 		want, tooWide := min(c.survives, len(r.live)-1), r.lacksPeersFor(c.forms)
 		if tooWide {
-			if code := api.Erasure(rep.form); c.source == linked && c.forms.codes()&formNamed(rep.form) != 0 {
-				want = min(want, len(r.live)-code.Data()) // the status of its stripes ignores the other pins with those blocks
+			if code := api.Erasure(rep.form); (c.source == linked || c.direct) && c.forms.codes()&formNamed(rep.form) != 0 {
+				want = min(want, len(r.live)-code.Data()) // the status of degraded stripes ignores other copies of their blocks
 			}
 			want = max(0, min(want, c.spare))
 		}

@@ -74,6 +74,35 @@ func TestPromisedCodeReturnsWhenAnotherClaimLeaves(t *testing.T) {
 	}
 }
 
+// Each holder has the block of a direct pin, but only the shards have those of a depth-limited one.
+func TestPromisedMinimumOfAShallowClaim(t *testing.T) {
+	for mode, want := range map[api.PinMode]api.Erasure{api.ModeDirect: "3+1", "recursive-1": "2+2"} {
+		t.Run(string(mode), func(t *testing.T) {
+			simulate(t, Options{Peers: 4}, func(c *Cluster) {
+				d := c.withCustomers()
+				pin := func(key string, options api.PinOptions) (result api.PinResult) {
+					options.Origins = d.Origin.addresses()
+					d.on(d.Leader(), func(ctx context.Context, via *cluster.Cluster) (err error) {
+						result, err = via.Pin(ctx, api.PinRequest{Cid: d.root, Claim: key, Options: options})
+						return err
+					})
+					return result
+				}
+				pin("request", askFor("3+1"))
+				d.expectCode("3+1")
+				warning := pin("", api.PinOptions{Mode: mode, ReplicationFactorMin: 3, ReplicationFactorMax: 3}).Warning
+				if strings.Contains(warning, "will be converted") != (want != "3+1") {
+					c.t.Errorf("the pin gets the code %s, with the warning %q", want, warning)
+				}
+				d.expectCode(want)
+				if _, err := d.convertAs(asCustomer(api.DefaultNamespace), "2+1"); (api.CodeOf(err) == api.CodeConflict) != (want != "3+1") {
+					c.t.Errorf("a conversion to a code that counts as two copies: %v", err)
+				}
+			})
+		})
+	}
+}
+
 func TestPromisedCodeWaitsBehindWholeCopies(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		d := c.withCustomers()
