@@ -34,13 +34,13 @@ func TestAbsentBlocksAreAwaited(t *testing.T) {
 		for i := range 10 {
 			g.accept(fmt.Sprint(i), api.StatusPinned)
 		}
-		clear(g.whole)
-		g.names[cidOf("base")] = "base"
+		g.locked(func() { clear(g.whole) })
+		g.addName("base")
 		g.pinWith(api.PinOptions{Name: "stalled", PinUpdate: cidOf("base")}, other())
 		g.set("stalled", notFound(1))
 		g.pin("refused", other())
 		g.set("refused", api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace, Timestamp: time.Now()})
-		g.whole["refused"] = false
+		g.setWhole("refused", false)
 		_ = g.collect(full, "root of refused")
 		g.collecting.Store(true)
 		g.accept("pending", api.StatusPinQueued)

@@ -33,10 +33,26 @@ func (m member) Has(_ context.Context, cids []api.Cid) (has []bool, _ error) {
 	return has, nil
 }
 
-// fillDisk leaves this peer no space, and lets it ask a member that has the given roots.
-func (g *guarded) fillDisk(roots ...string) {
-	g.free = 0
-	g.guard.deps.Members = &reuse.Peers{Up: func() []peer.ID { return []peer.ID{other()} }, At: func(peer.ID) reuse.Peer { return member{roots: roots} }}
+func (g *guarded) members() *reuse.Peers {
+	return &reuse.Peers{Up: func() []peer.ID { return []peer.ID{other()} }, At: func(peer.ID) reuse.Peer {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		return member{roots: g.roots}
+	}}
+}
+
+// fillDisk leaves this peer no space, and gives the other peer some roots.
+func (g *guarded) fillDisk(roots ...string) { g.locked(func() { g.free, g.roots = 0, roots }) }
+
+// fillDiskBehindRoot fills the disk while a member is down, and "new", which has a root, may link to the unpinned "old".
+func (g *guarded) fillDiskBehindRoot() {
+	g.Helper()
+	g.accept("old", api.StatusPinned)
+	_ = g.collect(full)
+	g.accept("new", api.StatusPinQueued)
+	g.unpin("old")
+	g.setState(api.PeerDown)
+	g.fillDisk("new")
 }
 
 func TestPinsWithoutBlocksYieldToAFullDisk(t *testing.T) {
@@ -61,12 +77,7 @@ func TestPinsWithoutBlocksYieldToAFullDisk(t *testing.T) {
 // INV-LINKED
 func TestPinWithARootYieldsOnlyAfterFailures(t *testing.T) {
 	withGuard(t, func(g *guarded) {
-		g.accept("old", api.StatusPinned)
-		_ = g.collect(full)
-		g.accept("new", api.StatusPinQueued)
-		g.unpin("old")
-		g.setState(api.PeerDown)
-		g.fillDisk("new")
+		g.fillDiskBehindRoot()
 		_ = g.collect(partial, "old")
 		g.set("new", notFound(fullAttempts-1))
 		_ = g.collect(partial, "old")
@@ -102,8 +113,8 @@ func (g *guarded) addNamespace(name string) {
 
 func (g *guarded) acceptIn(namespace, name string, status api.TrackerStatus) {
 	g.set(name, api.PinInfoShort{Status: status, Timestamp: time.Now()})
-	if g.names[cidOf(name)] = name; status == api.StatusPinned {
-		g.whole[name] = true
+	if g.addName(name); status == api.StatusPinned {
+		g.setWhole(name, true)
 	}
 	options := api.PinOptions{Name: name, Mode: api.ModeRecursive, ReplicationFactorMin: 1, ReplicationFactorMax: 1}
 	g.apply(state.ClaimCommand{Cid: cidOf(name).Cid, Pin: &api.Pin{Cid: cidOf(name), PinOptions: options, Allocations: []peer.ID{other()}},
@@ -151,12 +162,7 @@ func TestFullExternalNode(t *testing.T) {
 // A retry counts the local blocks again, which is no progress. (INV-LINKED)
 func TestRetryWithLocalBlocksYields(t *testing.T) {
 	withGuard(t, func(g *guarded) {
-		g.accept("old", api.StatusPinned)
-		_ = g.collect(full)
-		g.accept("new", api.StatusPinQueued)
-		g.unpin("old")
-		g.setState(api.PeerDown)
-		g.fillDisk("new")
+		g.fillDiskBehindRoot()
 		retry := func(blocks uint64, ago time.Duration) {
 			at := time.Now().Add(-ago)
 			g.set("new", api.PinInfoShort{Status: api.StatusPinning, AttemptCount: fullAttempts, Timestamp: at, Blocks: blocks, LastBlockAt: &at})

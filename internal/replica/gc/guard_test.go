@@ -26,16 +26,17 @@ type guarded struct {
 	collecting atomic.Bool
 	completed  atomic.Uint64
 
-	mu       sync.Mutex
+	// These need world.mu too.
 	statuses map[string]api.PinInfoShort
 	state    api.PeerState // of the other peer
+	roots    []string      // that the other peer has; see fillDisk
 }
 
 func withGuard(t *testing.T, test func(*guarded)) {
 	synctest.Test(t, func(t *testing.T) {
 		g := &guarded{world: newWorld(t), statuses: map[string]api.PinInfoShort{}, state: api.PeerUp}
-		g.free = 100 << 30
-		g.guard = NewGuard(GuardDeps{Pinset: g.pinset, Tracker: &g.here, Cluster: g, Node: g.world, View: g.view,
+		g.setFree(100 << 30)
+		g.guard = NewGuard(GuardDeps{Pinset: g.pinset, Tracker: &g.here, Cluster: g, Node: g.world, View: g.view, Members: g.members(),
 			Collecting: g.collecting.Load, Completed: g.completed.Load, Logger: slog.New(slog.DiscardHandler)})
 		g.unpins = g.guard
 		ctx, cancel := context.WithCancel(t.Context())
@@ -85,7 +86,7 @@ func (g *guarded) setState(state api.PeerState) {
 func (g *guarded) accept(name string, status api.TrackerStatus) {
 	g.set(name, api.PinInfoShort{Status: status, Timestamp: time.Now()})
 	if g.pin(name, other()); status == api.StatusPinned {
-		g.whole[name] = true
+		g.setWhole(name, true)
 	}
 }
 
@@ -267,9 +268,9 @@ func TestGuardCoversGCWithoutAwait(t *testing.T) {
 func TestGuardCountsALocalCopyAsComplete(t *testing.T) {
 	withGuard(t, func(g *guarded) {
 		g.accept("new", api.StatusPinning)
-		g.whole["new"] = false
+		g.setWhole("new", false)
 		_ = g.collect(deferred)
-		g.whole["new"] = true
+		g.setWhole("new", true)
 		_ = g.collect(full, "new")
 	})
 }
@@ -343,11 +344,11 @@ func TestGuardDoesNotWaitForSingleBlocks(t *testing.T) {
 			g.accept(name, api.StatusPinning)
 			g.unpin("old")
 			_ = g.collect(full)
-			g.whole[name] = true
+			g.setWhole(name, true)
 			_ = g.collect(full, kept)
 			g.accept("new", api.StatusPinning) // it may link to the block
 			g.unpin(name)
-			g.free = 0
+			g.fillDisk("new")
 			_ = g.collect(partial, name)
 		})
 	}
@@ -378,7 +379,7 @@ func TestGuardRepeatsAPartialGCThatFailedOrIsUrgent(t *testing.T) {
 		}
 		_ = g.collect(partial, "old")
 		_ = g.collect(deferred)
-		g.free = 0
+		g.fillDisk("huge")
 		_ = g.collect(partial, "old")
 		_ = g.collect(partial, "old")
 	})
@@ -387,7 +388,7 @@ func TestGuardRepeatsAPartialGCThatFailedOrIsUrgent(t *testing.T) {
 func TestGuardDefersAnUrgentGCWithoutAHorizon(t *testing.T) {
 	withGuard(t, func(g *guarded) {
 		g.accept("new", api.StatusPinning)
-		g.free = 0
+		g.fillDisk("new")
 		_ = g.collect(deferred)
 	})
 }

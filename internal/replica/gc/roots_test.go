@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,18 +71,31 @@ type world struct {
 	shards *api.ShardStatus // of every sharded pin
 	*testing.T
 	pinset  *state.Pinset
-	names   map[api.Cid]string
 	here    fakeTracker
-	whole   map[string]bool // of the pins with local roots
 	holders map[string][]api.PinInfoShort
 	unpins  Unpins
 	barrier error
 	check   error
 	damaged []cid.Cid
-	free    uint64 // with 100 GiB used
 
 	asked, later int
+
+	// A running Guard reads these, so its tests write them only through locked.
+	mu    sync.Mutex
+	names map[api.Cid]string
+	whole map[string]bool // of the pins with local roots
+	free  uint64          // with 100 GiB used
 }
+
+func (w *world) locked(access func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	access()
+}
+
+func (w *world) addName(name string)              { w.locked(func() { w.names[cidOf(name)] = name }) }
+func (w *world) setWhole(name string, whole bool) { w.locked(func() { w.whole[name] = whole }) }
+func (w *world) setFree(bytes uint64)             { w.locked(func() { w.free = bytes }) }
 
 func newWorld(t *testing.T) *world {
 	pinset, err := state.Open(vfs.NewMem(), "state")
@@ -108,9 +122,14 @@ func (w *world) list() *Roots {
 }
 
 func (w *world) RepoSize(context.Context) (uint64, error) { return 100 << 30, nil }
-func (w *world) Free(context.Context) (uint64, error)     { return w.free, nil }
 func (w *world) Damaged() []cid.Cid                       { return w.damaged }
 func (w *world) Barrier(context.Context) error            { return w.barrier }
+
+func (w *world) Free(context.Context) (uint64, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.free, nil
+}
 
 func (w *world) StatusOf(_ context.Context, pins []api.Pin, _ api.StatusQuery) (out []api.GlobalPinInfo) {
 	w.asked++
@@ -128,6 +147,8 @@ func (w *world) StatusOf(_ context.Context, pins []api.Pin, _ api.StatusQuery) (
 }
 
 func (w *world) Has(_ context.Context, cids []cid.Cid) (has []bool, _ error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	for _, c := range cids {
 		_, rooted := w.whole[w.names[api.NewCid(c)]]
 		has = append(has, rooted)
@@ -136,6 +157,8 @@ func (w *world) Has(_ context.Context, cids []cid.Cid) (has []bool, _ error) {
 }
 
 func (w *world) Check(_ context.Context, pin api.Pin, _ uint64, _ func(context.Context, int, uint64) error) (cid.Cid, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	if w.whole[w.names[pin.Cid]] {
 		return cid.Undef, w.check
 	}
@@ -162,7 +185,7 @@ func (w *world) pinWith(options api.PinOptions, on ...peer.ID) {
 		options.ReplicationFactorMin, options.ReplicationFactorMax = api.Everywhere, api.Everywhere
 	}
 	id := cidOf(options.Name)
-	w.names[id] = options.Name
+	w.addName(options.Name)
 	before, _, _ := w.pinset.Get(id.Cid)
 	w.apply(state.PinCommand{At: time.Now(), Expect: before.Revision, Pin: api.Pin{Cid: id, Type: api.TypeData, MaxDepth: -1, Allocations: on, PinOptions: options}}.Encode())
 }
@@ -379,11 +402,11 @@ func TestCheckCaughtUp(t *testing.T) {
 func TestLaterCallsListAbsentRoots(t *testing.T) {
 	withGuard(t, func(g *guarded) {
 		g.accept("unpinned", api.StatusPinned)
-		delete(g.whole, "unpinned")
+		g.locked(func() { delete(g.whole, "unpinned") })
 		_ = g.collect(full)
 		list := g.list()
 		g.expect(list)
-		g.names[cidOf("base")] = "base"
+		g.addName("base")
 		g.pinWith(api.PinOptions{Name: "elsewhere", PinUpdate: cidOf("base")}, other())
 		g.unpin("unpinned")
 		if g.expect(list, "elsewhere", "base", "unpinned"); g.later != 0 {
