@@ -17,6 +17,7 @@ const degradedGrace = 10 * time.Minute
 // Guard knows which removed content the pending pins may need. See gc.Coordinator.
 type Guard interface {
 	StripeHorizon(context.Context) (uint64, error)
+	YieldingStripes(context.Context) func(root api.Cid) bool
 	GCHorizon() uint64
 }
 
@@ -24,15 +25,22 @@ type Guard interface {
 type layoutUse struct {
 	root   api.Cid // the last pin that used it
 	adding bool    // it had only a lease
+	base   bool    // root used it as a base, so it may have been that of another pin
 
 	unusedSince time.Time
 	unusedAt    uint64 // a log index at which it was unused
 	neededAt    uint64 // the pins that were accepted up to this index may need it
 }
 
+// pendingPins has the answers of the Guard for one sweep, which asks for each at most once.
+type pendingPins struct {
+	horizon  func() (uint64, error)
+	yielding func() func(root api.Cid) bool
+}
+
 // mayBeNeeded reports whether a pending pin may have to decode an unused layout (INV-LINKED). That needs the shards
 // in the pinset. Replicated shards can go, because GC keeps their blocks like those of any unpinned pin.
-func (s *sweeper) mayBeNeeded(ctx context.Context, layout string, horizon func() (uint64, error)) (bool, error) {
+func (s *sweeper) mayBeNeeded(ctx context.Context, layout string, pending pendingPins) (bool, error) {
 	code, err := s.codeOf(layout)
 	if err != nil || code == "" || s.guard == nil {
 		return false, err
@@ -47,11 +55,14 @@ func (s *sweeper) mayBeNeeded(ctx context.Context, layout string, horizon func()
 		use.neededAt = s.State.Applied()
 		return true, err
 	}
-	passed, err := horizon()
+	passed, err := pending.horizon()
 	if api.CodeOf(err) == api.CodeUnavailable {
 		err = worker.Expected(err) // GC reports it
 	}
-	return passed < use.neededAt, err
+	if passed >= use.neededAt || err != nil {
+		return err != nil, err
+	}
+	return !use.root.Defined() || use.base || !pending.yielding()(use.root), nil
 }
 
 // codeOf returns the code of a layout's shards, or "" if they have replicas.

@@ -151,9 +151,12 @@ func (s *sweeper) sweep(ctx context.Context) error {
 	if failed != nil {
 		return failed
 	}
-	horizon := sync.OnceValues(func() (uint64, error) { return s.guard.StripeHorizon(ctx) })
+	pending := pendingPins{
+		horizon:  sync.OnceValues(func() (uint64, error) { return s.guard.StripeHorizon(ctx) }),
+		yielding: sync.OnceValue(func() func(api.Cid) bool { return s.guard.YieldingStripes(ctx) }),
+	}
 	unused = slices.DeleteFunc(unused, func(layout string) bool {
-		needed, err := s.mayBeNeeded(ctx, layout, horizon)
+		needed, err := s.mayBeNeeded(ctx, layout, pending)
 		failed = cmp.Or(failed, err)
 		return needed || err != nil
 	})
@@ -199,7 +202,7 @@ func (s *sweeper) withoutBases(layouts []string) []string {
 	bases := map[string]bool{}
 	for id, base := range s.feed.bases {
 		if _, known := s.layouts[base]; known {
-			s.layouts[base], bases[base] = layoutUse{root: id}, true
+			s.layouts[base], bases[base] = layoutUse{root: id, base: true}, true
 		}
 	}
 	return slices.DeleteFunc(layouts, func(layout string) bool { return bases[layout] })

@@ -132,6 +132,17 @@ func (c *Coordinator) StripeHorizon(ctx context.Context) (uint64, error) {
 	return c.stripes.horizon(), nil
 }
 
+// YieldingStripes returns a function that reports whether the stripes of a removed pin yield to a full disk. It
+// holds for the pins that were removed before the last StripeHorizon.
+func (c *Coordinator) YieldingStripes(ctx context.Context) func(root api.Cid) bool {
+	var own map[cid.Cid]bool
+	known := false
+	if c.stripes.short(ctx) {
+		_ = c.stripes.update(func(in *incomplete) { own, known = in.ownChanges() }) // after an error nothing yields
+	}
+	return func(root api.Cid) bool { return known && !own[root.Cid] }
+}
+
 // GCHorizon returns the log index up to which this peer's GC no longer keeps unpinned content.
 func (c *Coordinator) GCHorizon() uint64 { return c.guard.horizon() }
 

@@ -68,9 +68,47 @@ func (g *Guard) rootless(ctx context.Context, pins []api.Pin, infos map[cid.Cid]
 	return absent
 }
 
-// releaseOthers stops keeping what was unpinned only in namespaces without a pending pin. A pending pin of the
-// operator keeps everything, and so does an error. Shards stay, because the change feed does not say whose they were.
+// releaseOthers stops keeping what was unpinned only in namespaces without a pending pin. A shard goes with its pin,
+// and stays if that is unknown.
 func (in *incomplete) releaseOthers() {
+	own, known := in.ownChanges()
+	if !known {
+		return
+	}
+	others, err := in.changedIn(api.AllNamespaces)
+	if err != nil {
+		return
+	}
+	in.release(func(c cid.Cid, _ uint64) bool {
+		root, isShard := in.rootOf[c]
+		return (others[c] || isShard) && !own[c] && !own[root]
+	})
+}
+
+// ownChanges returns the pins that have changed since the horizon for a namespace with a pending pin. It returns
+// false if a pending pin keeps everything, if the pending pins are unknown, and after an error.
+func (in *incomplete) ownChanges() (own map[cid.Cid]bool, known bool) {
+	namespaces := in.pendingNamespaces()
+	if namespaces[everything] || in.seen == 0 {
+		return nil, false
+	}
+	own = map[cid.Cid]bool{}
+	for namespace := range namespaces {
+		changed, err := in.changedIn(namespace)
+		if err != nil {
+			return nil, false
+		}
+		maps.Copy(own, changed)
+	}
+	return own, true
+}
+
+// everything selects the change feed of all namespaces and shards.
+const everything = ""
+
+// pendingNamespaces returns the namespaces whose unpinned content stays on a full disk. That is everything for a
+// pending pin of the operator, and after an error.
+func (in *incomplete) pendingNamespaces() map[string]bool {
 	pending := map[string]bool{}
 	for c, e := range in.pins {
 		if e.stalled {
@@ -78,24 +116,41 @@ func (in *incomplete) releaseOthers() {
 		}
 		namespaces, err := in.namespacesOf(c)
 		if err != nil || e.unlinked || slices.Contains(namespaces, api.DefaultNamespace) {
-			return
+			return map[string]bool{everything: true}
 		}
 		for _, namespace := range namespaces {
 			pending[namespace] = true
 		}
 	}
-	others, err := in.changedIn(api.AllNamespaces)
-	if err != nil {
+	return pending
+}
+
+// deriveHorizon gives a Guard without a horizon the index before the first change of any namespace with a pending pin,
+// if the change feed still has that. No later index is known to be safe: the feed does not say which change accepted a
+// pin, nor whether an unpinned one was pending. Links to other namespaces may reach further back, so the disk must be full.
+func (in *incomplete) deriveHorizon() {
+	horizon := in.target
+	for namespace := range in.pendingNamespaces() {
+		first, err := in.pinset.NamespaceChanges(namespace, 0, 1)
+		if err != nil || len(first) == 0 {
+			return
+		}
+		horizon = min(horizon, first[0].Index-1)
+	}
+	changes, known := in.pinset.Changes(horizon)
+	if !known {
 		return
 	}
-	for namespace := range pending {
-		own, err := in.changedIn(namespace)
+	for _, change := range changes {
+		pin, exists, err := in.pinset.Get(change.Cid.Cid)
 		if err != nil {
 			return
 		}
-		maps.DeleteFunc(others, func(c cid.Cid, _ bool) bool { return own[c] })
+		if change.Index <= in.seen && mayKeepLess(pin, exists) {
+			in.unpinned[change.Cid.Cid] = max(in.unpinned[change.Cid.Cid], change.Index)
+		}
 	}
-	maps.DeleteFunc(in.unpinned, func(c cid.Cid, _ uint64) bool { return others[c] })
+	in.horizon = horizon
 }
 
 // changedIn returns the pins that have changed for a namespace since the horizon.

@@ -107,6 +107,110 @@ func TestCustomerKeepsOnlyItsOwnGarbageOnAFullDisk(t *testing.T) {
 	})
 }
 
+// In these tests the Guard first scans the pinset at the first GC, like that of a peer that has restarted.
+func TestFullDiskAfterARestart(t *testing.T) {
+	for name, test := range map[string]struct {
+		trimBefore, trimAfter bool // the first pin of alice
+		operator              bool // has a pending pin too
+		want                  string
+		kept                  []string
+	}{
+		"a customer":                     {want: partial, kept: []string{"old of alice", "replaced"}},
+		"a customer of an older cluster": {trimBefore: true, want: partial, kept: []string{"old of alice", "replaced"}},
+		"a customer older than the feed": {trimAfter: true, want: deferred},
+		"the operator":                   {operator: true, want: partial, kept: []string{"old of alice", "replaced", "old of bob"}},
+		"the operator of an older one":   {operator: true, trimBefore: true, want: deferred},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withGuard(t, func(g *guarded) {
+				g.addNamespace("alice")
+				if g.addNamespace("bob"); test.trimBefore {
+					g.trimFeed()
+				}
+				g.acceptIn("alice", "old of alice", api.StatusPinned)
+				g.acceptIn("alice", "replaced", api.StatusPinning)
+				g.setWhole("replaced", false)
+				if g.unpinIn("alice", "old of alice"); test.trimAfter {
+					g.trimFeed()
+				}
+				g.acceptIn("bob", "old of bob", api.StatusPinned)
+				g.acceptIn("alice", "slow", api.StatusPinning) // it inherits the link to "old of alice"
+				if g.unpinIn("alice", "replaced"); test.operator {
+					g.accept("new", api.StatusPinning)
+				}
+				g.unpinIn("bob", "old of bob")
+				_ = g.collect(deferred)
+				g.fillDisk("slow", "new")
+				_ = g.collect(test.want, test.kept...)
+			})
+		})
+	}
+}
+
+// trimFeed writes until the change feed has dropped every earlier change.
+func (g *guarded) trimFeed() {
+	for range feedLimit {
+		g.pin("filler", other())
+		g.unpin("filler")
+	}
+}
+
+// The shards of an add come before its pin. (INV-LINKED)
+func TestCustomerKeepsOnlyItsOwnShardsOnAFullDisk(t *testing.T) {
+	for _, seen := range []string{"by the scan", "with the pin", "before the pin"} {
+		withGuard(t, func(g *guarded) {
+			customers := []string{"alice", "bob"}
+			pollIf := func(when bool) {
+				if when {
+					_, _ = g.guard.Await(g.Context())
+				}
+			}
+			pollIf(seen != "by the scan")
+			for _, name := range customers {
+				g.addNamespace(name)
+				g.addShard(name)
+				pollIf(seen == "before the pin")
+				g.acceptSharded(name)
+			}
+			pollIf(true)
+			g.acceptIn("alice", "slow", api.StatusPinning)
+			g.addShard("unknown")
+			for _, name := range customers {
+				g.unpinIn(name, "old of "+name)
+			}
+			for _, name := range append(customers, "unknown") {
+				shard, _, _ := g.pinset.Get(cidOf("shard of " + name).Cid)
+				g.apply(state.UnpinCommand{Cid: shard.Cid.Cid, Expect: shard.Revision, Shard: true}.Encode())
+			}
+			_ = g.collect(partial, "old of alice", "old of bob", "shard of alice", "shard of bob", "shard of unknown")
+			g.fillDisk("slow")
+			_ = g.collect(partial, "old of alice", "shard of alice", "shard of unknown")
+			g.set("slow", api.PinInfoShort{Status: api.StatusPinned})
+			if _ = g.collect(full); len(g.guard.incomplete.rootOf) > 0 {
+				g.Errorf("removed shards are remembered: %v", g.guard.incomplete.rootOf)
+			}
+		})
+	}
+}
+
+// addShard gives this peer the only shard of a layout.
+func (g *guarded) addShard(layout string) {
+	name := "shard of " + layout
+	g.addName(name)
+	g.setWhole(name, true)
+	g.set("", api.PinInfoShort{Status: api.StatusPinned}) // shards have no name
+	g.apply(state.PinCommand{At: time.Now(), Pin: api.Pin{Cid: cidOf(name), ShardOf: layout, MaxDepth: -1, Allocations: []peer.ID{self()},
+		PinOptions: api.PinOptions{Mode: api.ModeRecursive, ReplicationFactorMin: 1, ReplicationFactorMax: 1}}}.Encode())
+}
+
+// acceptSharded gives a namespace a pin whose layout has the name of the namespace.
+func (g *guarded) acceptSharded(namespace string) {
+	g.acceptIn(namespace, "old of "+namespace, api.StatusPinned)
+	pin, _, _ := g.pinset.Get(cidOf("old of " + namespace).Cid)
+	to := &api.Sharding{State: api.ShardsStored, Layout: namespace, ShardSize: api.MinShardSize, Shards: 1, Blocks: 2, Bytes: 3}
+	g.apply(state.PinCommand{At: time.Now(), Expect: pin.Revision, Pin: pin, Sharding: &state.ShardingChange{To: to}}.Encode())
+}
+
 func (g *guarded) addNamespace(name string) {
 	g.apply(state.PutNamespaceCommand{Name: name, Mode: state.PutCreate}.Encode())
 }

@@ -156,6 +156,9 @@ func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 	if completed > g.completed || g.deps.Completed == nil {
 		g.collected = g.allowed
 	}
+	if err == nil && urgent && g.incomplete.horizon == 0 && g.incomplete.seen > 0 {
+		g.incomplete.deriveHorizon()
+	}
 	horizon := g.incomplete.horizon
 	switch {
 	case err != nil:
@@ -334,10 +337,14 @@ func (g *Guard) update(change func(*incomplete)) error {
 // scan finds the incomplete pins of the entire pinset.
 func (g *Guard) scan(ctx context.Context, checker *stallChecker) error {
 	found := incomplete{pinset: g.deps.Pinset, seen: g.deps.Pinset.Applied(), pins: map[cid.Cid]*entry{}, unpinned: map[cid.Cid]uint64{}}
+	if g.deps.Node != nil {
+		found.self, found.rootOf = g.deps.self, map[cid.Cid]cid.Cid{}
+	}
 	var batch []api.Pin
 	flush := func() error {
 		for _, pin := range batch {
 			found.pins[pin.Cid.Cid] = &entry{revision: pin.Revision}
+			found.noteShard(pin)
 		}
 		infos := g.statuses(ctx, batch)
 		if checker.short {

@@ -37,7 +37,7 @@ func withGuard(t *testing.T, test func(*guarded)) {
 		g := &guarded{world: newWorld(t), statuses: map[string]api.PinInfoShort{}, state: api.PeerUp}
 		g.setFree(100 << 30)
 		g.guard = NewGuard(GuardDeps{Pinset: g.pinset, Tracker: &g.here, Cluster: g, Node: g.world, View: g.view, Members: g.members(),
-			Collecting: g.collecting.Load, Completed: g.completed.Load, Logger: slog.New(slog.DiscardHandler)})
+			Collecting: g.collecting.Load, Completed: g.completed.Load, self: self(), Logger: slog.New(slog.DiscardHandler)})
 		g.unpins = g.guard
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
@@ -52,7 +52,7 @@ func withGuard(t *testing.T, test func(*guarded)) {
 func (g *guarded) view() []api.PeerView {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return []api.PeerView{{Report: api.PeerReport{Peer: self()}, State: api.PeerUp}, {Report: api.PeerReport{Peer: other()}, State: g.state}}
+	return []api.PeerView{{Report: api.PeerReport{Peer: self(), FreeBytes: g.free}, State: api.PeerUp}, {Report: api.PeerReport{Peer: other()}, State: g.state}}
 }
 
 func (g *guarded) StatusOf(_ context.Context, pins []api.Pin, query api.StatusQuery) (out []api.GlobalPinInfo) {
@@ -387,6 +387,7 @@ func TestGuardRepeatsAPartialGCThatFailedOrIsUrgent(t *testing.T) {
 
 func TestGuardDefersAnUrgentGCWithoutAHorizon(t *testing.T) {
 	withGuard(t, func(g *guarded) {
+		g.trimFeed()
 		g.accept("new", api.StatusPinning)
 		g.fillDisk("new")
 		_ = g.collect(deferred)

@@ -2,11 +2,11 @@ package gc
 
 import (
 	"fmt"
-	"maps"
 	"math"
 	"time"
 
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
@@ -15,12 +15,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
 
-// Limits on the pins and unpinned roots that a Guard tracks, at about 150 bytes per pin and 100 per root.
+// Limits on the pins and unpinned roots that a Guard tracks, at about 150 bytes per pin or shard and 100 per root.
 const (
 	maxPending  = 250_000   // above this, GC is deferred
 	maxWithCopy = 50_000    // above this many pending pins, further ones do not wait for their second copy
 	maxStalled  = 65_536    // further stalled pins are forgotten until they change
 	maxUnpinned = 1_000_000 // above this, the tracked state is discarded and rebuilt by a scan
+	maxShards   = 250_000   // the pins of further shards are not remembered
 )
 
 // incomplete tracks the pins without a known complete copy, and the horizon (see Guard). An index
@@ -35,6 +36,10 @@ type incomplete struct {
 	pins     map[cid.Cid]*entry
 	stalled  int                // number of stalled entries in pins
 	unpinned map[cid.Cid]uint64 // roots unpinned after the horizon, with their log index
+	// rootOf has the pin of each shard of the peer self, until the shard leaves unpinned. The change feed does not say
+	// whose a removed shard was. It is nil if nothing asks.
+	rootOf map[cid.Cid]cid.Cid
+	self   peer.ID
 }
 
 // entry is a pin without a complete copy, or one that awaits its second. It is pending, and so delays GC, unless its
@@ -99,18 +104,32 @@ func (in *incomplete) apply(change api.Change) (floor uint64, dropped bool, err 
 	}
 	if exists {
 		in.pins[c] = &entry{revision: pin.Revision, floor: floor}
+		in.noteShard(pin)
+		in.noteShardsOf(pin)
 	}
-	if exists && pin.Mode.MaxDepth() < 0 {
-		if pin.Claimed && pin.MaxSize > 0 { // the only claim that allowed its size may have been removed
-			in.unpinned[c] = change.Index
-		}
-		return 0, false, nil
+	if mayKeepLess(pin, exists) {
+		in.unpinned[c] = change.Index
 	}
-	in.unpinned[c] = change.Index // a non-recursive pin may have been recursive before
-	if before == nil || before.stalled {
+	if exists && pin.Mode.MaxDepth() < 0 || before == nil || before.stalled {
 		return 0, false, nil
 	}
 	return floor, true, nil
+}
+
+// mayKeepLess reports whether a change that left a pin like this counts as an unpin. A non-recursive pin may have been
+// recursive before, and one with a size limit may have lost the only claim that allowed its size.
+func mayKeepLess(pin api.Pin, exists bool) bool {
+	return !exists || pin.Mode.MaxDepth() >= 0 || pin.Claimed && pin.MaxSize > 0
+}
+
+// release stops keeping the selected unpinned roots.
+func (in *incomplete) release(selected func(c cid.Cid, index uint64) bool) {
+	for c, index := range in.unpinned {
+		if selected(c, index) {
+			delete(in.unpinned, c)
+			delete(in.rootOf, c)
+		}
+	}
 }
 
 func (in *incomplete) forget(c cid.Cid) {
@@ -180,7 +199,7 @@ func (in *incomplete) advance() {
 	}
 	if lowest > in.horizon {
 		in.horizon = lowest
-		maps.DeleteFunc(in.unpinned, func(_ cid.Cid, index uint64) bool { return index <= lowest })
+		in.release(func(_ cid.Cid, index uint64) bool { return index <= lowest })
 	}
 }
 

@@ -97,8 +97,15 @@ func (w *world) addName(name string)              { w.locked(func() { w.names[ci
 func (w *world) setWhole(name string, whole bool) { w.locked(func() { w.whole[name] = whole }) }
 func (w *world) setFree(bytes uint64)             { w.locked(func() { w.free = bytes }) }
 
+const feedLimit = 1000
+
+// shortFeed limits the change feed of a pinset.
+type shortFeed struct{ vfs.FS }
+
+func (shortFeed) ChangeFeedLimit() uint64 { return feedLimit }
+
 func newWorld(t *testing.T) *world {
-	pinset, err := state.Open(vfs.NewMem(), "state")
+	pinset, err := state.Open(shortFeed{vfs.NewMem()}, "state")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,6 +19,25 @@ func (g *Guard) isShardWithoutPin(pin api.Pin) bool {
 	return layout.Of(owner.Of(g.deps.Pinset, pin)).IsPart()
 }
 
+// noteShard remembers the pin of a shard of this peer. It ignores other pins, and errors.
+func (in *incomplete) noteShard(pin api.Pin) {
+	if in.rootOf == nil || len(in.rootOf) >= maxShards || !layout.Of(pin).IsPart() || !pin.AllocatedTo(in.self) {
+		return
+	}
+	if root := owner.Of(in.pinset, pin); root.Cid != pin.Cid {
+		in.rootOf[pin.Cid.Cid] = root.Cid.Cid
+	}
+}
+
+// noteShardsOf calls noteShard for the shards of a pin, which an add writes before it.
+func (in *incomplete) noteShardsOf(pin api.Pin) {
+	if form := layout.Of(pin); in.rootOf != nil && form.HasShards() {
+		for shard := range in.pinset.Shards(form.ID()) {
+			in.noteShard(shard)
+		}
+	}
+}
+
 // addDecodable marks the pins complete whose blocks can all be decoded: coded shards with enough complete siblings,
 // and builds that wait only for the repair of such shards. After an error a pin stays as it is.
 func (g *Guard) addDecodable(ctx context.Context, pins []api.Pin, infos map[cid.Cid]copies.Reports) {

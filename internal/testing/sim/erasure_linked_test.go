@@ -175,3 +175,53 @@ func TestDecodableStripesDoNotDelayGC(t *testing.T) {
 		c.must(c.Use(d.live()[2], time.Minute, collectAll))
 	})
 }
+
+// On a full disk, stripes and their blocks stay only for pending pins of their namespace or the operator. (INV-LINKED)
+func TestCustomerKeepsOnlyItsOwnStripesOnAFullDisk(t *testing.T) {
+	slow.Test(t)
+	for pending, stay := range map[string]bool{"alice": true, "bob": false, api.DefaultNamespace: true} {
+		t.Run(pending, func(t *testing.T) {
+			simulate(t, Options{Peers: 3}, func(c *Cluster) {
+				d := degradedDAG{stripedDAG: stripedDAG{c.newMovedDAG()}}
+				c.WaitAllUp()
+				c.createNamespace(api.Namespace{Name: "alice"})
+				c.createNamespace(api.Namespace{Name: "bob"})
+				d.must(d.Origin.PutBlocks(context.Background(), d.blocks))
+				d.pinIn("alice", api.PinOptions{Erasure: "2+1"})
+				d.collectWholeCopies()
+				defer c.pinSlowly(pending)()
+				d.unpinIn("alice")
+				expect := func(kept bool) {
+					time.Sleep(time.Minute)
+					d.tryCollecting()
+					shards, blocks := d.swept() != nil, d.stores(d.blocks[:movedLeaves])() == nil
+					if shards != kept || blocks != kept {
+						t.Errorf("shards stay: %t, blocks stay: %t, want %t", shards, blocks, kept)
+					}
+				}
+				expect(true)
+				for _, p := range c.Peers() {
+					p.Disk.SetCapacity(32 << 20)
+				}
+				expect(stay)
+			})
+		})
+	}
+}
+
+// pinSlowly makes a pin whose fetch stores its root, and then waits until resume is called.
+func (c *Cluster) pinSlowly(namespace string) (resume func()) {
+	root, leaf, resumed := merkledag.NodeWithData(nil), merkledag.NewRawNode([]byte("slow")), make(chan struct{})
+	c.must(root.AddNodeLink("leaf", leaf))
+	c.must(c.Origin.PutBlocks(context.Background(), []blocks.Block{root, leaf}))
+	for _, p := range c.Peers() {
+		p.fault.Store(new(func(op fake.Op) error {
+			if op.Name == "write" && p.Disk.Has(root.Cid()) {
+				<-resumed
+			}
+			return nil
+		}))
+	}
+	movedDAG{Cluster: c, root: api.NewCid(root.Cid())}.pinIn(namespace, replicas(1, 1))
+	return func() { close(resumed) }
+}
