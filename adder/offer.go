@@ -23,7 +23,6 @@ type offer struct {
 	last    bool
 	lacking <-chan []api.Block // if not nil, receives those of the blocks that must be sent
 	written chan struct{}      // if not nil, is closed once the peer has written this batch
-	lease   *writeowner.ID     // is set before written is closed
 }
 
 // asker finds out which blocks a destination lacks. It asks when a batch enters the queue, so that the
@@ -31,7 +30,7 @@ type offer struct {
 type asker struct {
 	peer   reuse.Peer
 	leased chan struct{} // closed once the peer holds the lease that protects the blocks it reports
-	lease  writeowner.ID // of that lease; valid once leased is closed
+	lease  *writeowner.Remote
 
 	batches, asked int64        // the numbers of the last batch, and of the last one asked about
 	found          atomic.Int64 // the number of the last batch of which the peer had a block
@@ -64,7 +63,7 @@ func (a *asker) ask(ctx context.Context, batch []api.Block, number int64) (lacki
 	for i, block := range batch {
 		cids[i] = block.Cid
 	}
-	kept, err := a.peer.Keep(ctx, a.lease, cids)
+	kept, err := a.peer.Keep(ctx, a.lease.ID(), cids)
 	if err != nil || len(kept) != len(batch) {
 		a.failed.Store(true)
 		return batch
@@ -86,7 +85,7 @@ func (t *target) deliver(ctx context.Context, destination Destination, o offer) 
 		select {
 		case <-t.asker.leased:
 		default:
-			if err := drain(ctx, destination, nil, &t.asker.lease, t.asker.leased); err != nil {
+			if err := drain(ctx, destination, nil, t.asker.leased); err != nil {
 				return err
 			}
 		}
@@ -97,7 +96,7 @@ func (t *target) deliver(ctx context.Context, destination Destination, o offer) 
 		}
 	}
 	if o.written != nil {
-		return drain(ctx, destination, o.blocks, o.lease, o.written)
+		return drain(ctx, destination, o.blocks, o.written)
 	}
 	if f, ok := destination.(optional.Finisher); ok && o.last {
 		return f.PutLast(o.blocks)
@@ -105,12 +104,11 @@ func (t *target) deliver(ctx context.Context, destination Destination, o offer) 
 	return destination.Put(ctx, o.blocks)
 }
 
-// drain sends a batch, and once the peer has acknowledged it sets lease and closes written.
-func drain(ctx context.Context, destination Destination, batch []api.Block, lease *writeowner.ID, written chan<- struct{}) error {
+// drain sends a batch, and closes written once the peer has acknowledged it.
+func drain(ctx context.Context, destination Destination, batch []api.Block, written chan<- struct{}) error {
 	err := destination.Put(ctx, batch)
 	if d, ok := destination.(optional.Drainer); ok && err == nil {
 		err = d.Drain()
-		*lease = d.Lease()
 	}
 	if err == nil {
 		close(written)

@@ -110,7 +110,7 @@ func (w *reusing) run(content []byte, params api.AddParams) (root api.AddedOutpu
 	}}
 	a.deps.Open = func(ctx context.Context, id peer.ID) (Destination, error) {
 		d, err := w.openDestination(ctx, id)
-		return &bufferedStream{Destination: d, w: w, to: id}, err
+		return &bufferedStream{Destination: d, w: w, to: id, lease: writeowner.RemoteOf(ctx)}, err
 	}
 	a.deps.Block = func(ctx context.Context, c cid.Cid) ([]byte, error) {
 		for _, id := range all {
@@ -156,6 +156,7 @@ type bufferedStream struct {
 	Destination
 	w       *reusing
 	to      peer.ID
+	lease   *writeowner.Remote
 	pending []api.Block
 }
 
@@ -167,9 +168,10 @@ func (s *bufferedStream) Put(_ context.Context, batch []api.Block) error {
 	return nil
 }
 
-func (s *bufferedStream) Drain() error { return s.Destination.Put(s.w.t.Context(), s.pending) }
-
-func (s *bufferedStream) Lease() writeowner.ID { return leaseOn(s.to) }
+func (s *bufferedStream) Drain() error {
+	s.lease.Set(leaseOn(s.to))
+	return s.Destination.Put(s.w.t.Context(), s.pending)
+}
 
 // leaseOn returns the ID that a peer gives to its block stream.
 func leaseOn(id peer.ID) writeowner.ID { return writeowner.ID(crc32.ChecksumIEEE([]byte(id))) }

@@ -34,8 +34,8 @@ func (s *sink) survey(ctx context.Context, root cid.Cid) (reuse.Finding, error) 
 	}
 	var all []*surveyed
 	for _, t := range slices.Clone(s.targets) {
-		one, written, question := &surveyed{target: t, done: make(chan struct{})}, make(chan struct{}), question
-		if err := s.await(ctx, t, &offer{written: written, lease: &question.Lease}, nil); err != nil {
+		one, written := &surveyed{target: t, done: make(chan struct{})}, make(chan struct{})
+		if err := s.await(ctx, t, &offer{written: written}, nil); err != nil {
 			return reuse.Finding{}, err
 		}
 		all = append(all, one)
@@ -64,6 +64,7 @@ func (s *sink) survey(ctx context.Context, root cid.Cid) (reuse.Finding, error) 
 
 // surveyAt runs a survey on one destination, until it stalls or exceeds the quota. It may run concurrently.
 func (s *sink) surveyAt(ctx context.Context, t *target, question reuse.Survey) (last reuse.Finding, _ error) {
+	question.Lease = t.lease.ID()
 	stall := s.adder.config.StallTimeout
 	stalled := time.AfterFunc(stall, func() { t.cancel(fmt.Errorf("peer checked no blocks for %v", stall)) })
 	defer stalled.Stop()

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
 var errStalled = errors.New("peer accepted no blocks")
@@ -17,8 +18,9 @@ var errStalled = errors.New("peer accepted no blocks")
 // overlap.
 type target struct {
 	peer    peer.ID
-	missed  [][]api.Block       // sent before batches
-	asker   *asker              // nil if every block is sent
+	missed  [][]api.Block // sent before batches
+	asker   *asker        // nil if every block is sent
+	lease   writeowner.Remote
 	batches chan offer          // closed after the last batch
 	done    chan struct{}       // closed once the destination is flushed, or has failed and is closed
 	err     error               // valid after done; nil if the peer has every block
@@ -35,9 +37,9 @@ func (a *Adder) openTarget(ctx context.Context, id peer.ID, missed [][]api.Block
 	t := &target{peer: id, missed: missed, batches: make(chan offer, a.queueLength()),
 		done: make(chan struct{}), unresponsive: make(chan silence)}
 	if a.deps.Reuse != nil && id != a.deps.Self {
-		t.asker = &asker{peer: a.deps.Reuse.At(id), leased: make(chan struct{})}
+		t.asker = &asker{peer: a.deps.Reuse.At(id), leased: make(chan struct{}), lease: &t.lease}
 	}
-	ctx, t.cancel = context.WithCancelCause(ctx)
+	ctx, t.cancel = context.WithCancelCause(t.lease.In(ctx))
 	go func() {
 		defer close(t.done)
 		t.err = t.run(ctx, a.deps.Open, a.config.StallTimeout)

@@ -22,7 +22,7 @@ type BlockStream struct {
 	done    chan struct{}
 	err     error // transport error, valid once done is closed
 	waiting int   // batches sent and not yet acknowledged
-	lease   writeowner.ID
+	lease   *writeowner.Remote
 	flushed bool
 	broke   bool
 	failed  error
@@ -35,7 +35,7 @@ const window = 8
 func (c *Client) OpenBlocks(ctx context.Context, to peer.ID) *BlockStream {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &BlockStream{to: to, cancel: cancel, batches: make(chan api.BlockBatch),
-		replies: make(chan Reply[uint64], window), done: make(chan struct{})}
+		replies: make(chan Reply[uint64], window), done: make(chan struct{}), lease: writeowner.RemoteOf(ctx)}
 	go func() {
 		defer close(s.done)
 		s.err = c.transport.Stream(ctx, to, serviceNode, "PutBlocks", s.batches, s.replies)
@@ -75,10 +75,6 @@ func (s *BlockStream) Drain() error {
 	}
 	return s.failed
 }
-
-// Lease identifies the stream's lease on the peer once an empty batch has been drained. It is zero for a peer of an
-// earlier release. It is for the packages of this module.
-func (s *BlockStream) Lease() writeowner.ID { return s.lease }
 
 // Close flushes, if necessary, and ends the stream.
 func (s *BlockStream) Close() error {
@@ -158,7 +154,7 @@ func (s *BlockStream) acknowledge(reply Reply[uint64], ok bool) error {
 		return s.fail(reply.Err)
 	}
 	if id := writeowner.ID(reply.Value); id >= writeowner.MinID {
-		s.lease = id
+		s.lease.Set(id)
 	}
 	s.waiting--
 	return nil

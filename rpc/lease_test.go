@@ -196,14 +196,15 @@ func (l keeperLog) KeepDAG(ctx context.Context, _ reuse.Survey, _ func(uint64) e
 	return reuse.Finding{Done: true}, nil
 }
 
-// drained opens a stream and waits for the reply to one batch.
-func drained(t *testing.T, c *Client, to peer.ID, batch ...api.Block) *BlockStream {
-	s := c.OpenBlocks(t.Context(), to)
+// drained opens a stream and waits for the reply to one batch. It returns the lease that the peer has named.
+func drained(t *testing.T, c *Client, to peer.ID, batch ...api.Block) writeowner.ID {
+	var lease writeowner.Remote
+	s := c.OpenBlocks(lease.In(t.Context()), to)
 	t.Cleanup(s.Abort)
 	if err := errors.Join(s.Put(batch), s.Drain()); err != nil {
 		t.Fatal(err)
 	}
-	return s
+	return lease.ID()
 }
 
 // Reused blocks count for the stream that a call names. A call of an earlier release names none, and counts
@@ -225,7 +226,7 @@ func TestReuseCountsForItsStream(t *testing.T) {
 			return NewClient(NewTransport(caller))
 		}
 		c, to := connect(), callee.ID()
-		id, own := drained(t, c, to).Lease(), <-owners
+		id, own := drained(t, c, to), <-owners
 		drained(t, c, to)
 		sibling := <-owners
 		drained(t, connect(), to)
@@ -252,7 +253,7 @@ func TestReuseCountsForItsStream(t *testing.T) {
 func TestCountIsNoLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, to := (&leaseCounter{ended: make(chan struct{}, 1)}).open(t)
-		if id := drained(t, c, to, api.Block{}).Lease(); id != 0 {
+		if id := drained(t, c, to, api.Block{}); id != 0 {
 			t.Errorf("the lease is %d", id)
 		}
 	})

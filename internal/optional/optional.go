@@ -9,15 +9,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
 // Drainer is an adder.Destination whose Put returns before the blocks are written.
 type Drainer interface {
 	// Drain returns once the peer holds its lease and has written every batch.
 	Drain() error
-	// Lease identifies that lease once an empty batch has been drained. It is zero if the peer does not say.
-	Lease() writeowner.ID
 }
 
 // Finisher is an adder.Destination that saves a message and its reply if it knows which batch is the last.

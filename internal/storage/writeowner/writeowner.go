@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"math/rand/v2"
+	"sync/atomic"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 )
@@ -63,3 +64,28 @@ func From(ctx context.Context) Owner {
 	owner, _ := ctx.Value(key{}).(Owner)
 	return owner
 }
+
+// Remote receives the ID that another peer gives to the lease of one block stream. Without it, reused blocks count
+// for all streams from this peer.
+type Remote struct{ id atomic.Uint64 }
+
+type remoteKey struct{}
+
+// In returns a context with which to open the stream.
+func (r *Remote) In(ctx context.Context) context.Context {
+	return context.WithValue(ctx, remoteKey{}, r)
+}
+
+// RemoteOf returns the Remote of ctx, or a new one.
+func RemoteOf(ctx context.Context) *Remote {
+	if r, ok := ctx.Value(remoteKey{}).(*Remote); ok {
+		return r
+	}
+	return new(Remote)
+}
+
+// Set records the ID.
+func (r *Remote) Set(id ID) { r.id.Store(uint64(id)) }
+
+// ID is zero until an empty batch has been drained, and for a peer of an earlier release.
+func (r *Remote) ID() ID { return ID(r.id.Load()) }

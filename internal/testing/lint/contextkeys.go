@@ -32,6 +32,7 @@ var contextKeys = map[string]string{
 	"internal/replica/watch.batchedKey":         "this status query is a poll",
 	"internal/share.requestKey":                 "the memory that the request holds",
 	"internal/storage/writeowner.key":           "the request whose lease covers a write, through Kubo",
+	"internal/storage/writeowner.remoteKey":     "the lease of one block stream on its peer, through the released OpenBlocks",
 	"internal/storage/packscrub.checkKey":       "the scrub round that one check of a pin belongs to",
 	"internal/storage/writescope.key":           "the writes that one sync must cover, through Kubo",
 	"internal/util/worker.scopeKey":             "the worker that a round reports to",
