@@ -129,7 +129,7 @@ func TestReadErrors(t *testing.T) {
 			}
 			damaged := store.corrupt.List()
 			got, err := store.Get(ctx, Key(blk.Cid()))
-			if stays := test.damage && test.err != syscall.EIO; test.damage != (len(damaged) == 1) || stays != (err != nil) {
+			if test.damage != (len(damaged) == 1) || err != nil {
 				t.Errorf("afterwards the block reads %v, and damaged are %v", err, damaged)
 			}
 			if err == nil && !bytes.Equal(got, blk.RawData()) {

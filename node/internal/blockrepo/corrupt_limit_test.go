@@ -107,7 +107,7 @@ func TestCorruptBlocksBeyondTheLimitCountAsMissing(t *testing.T) {
 		t.Error("the last block is not signalled")
 	}
 	for range 2 {
-		d.inner.reads = 0
+		d.inner.reads, d.rereads.next = 0, time.Now().Add(time.Hour) // as after a slow reread
 		if d.expectStored(false, d.blocks...); d.inner.reads > 0 {
 			t.Errorf("lookups read %d blocks", d.inner.reads)
 		}

@@ -3,6 +3,8 @@ package blockrepo
 import (
 	"context"
 	"errors"
+	"io"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -17,18 +19,18 @@ import (
 // bad sector.
 const rereadPauseFactor = 100
 
-// rereads limits the reads of blocks that are recorded with an I/O error.
+// rereads limits the reads of blocks that are recorded as corrupt.
 type rereads struct {
 	running sync.Mutex
 	next    time.Time
 }
 
-// checkRecord is CorruptBlocks.Check, but first tries to recover a block whose read failed with an I/O error. The
-// error may have been temporary, as with a loose cable, and no other peer may have the block.
+// checkRecord is CorruptBlocks.Check, but first tries to recover a block whose read failed. The cause may have been
+// temporary, as with a loose cable or an older copy of a disk, and no other peer may have the block.
 func (s *Store) checkRecord(ctx context.Context, key ds.Key) error {
 	recorded := s.corrupt.Check(key)
 	corrupt, isCorrupt := errors.AsType[*CorruptError](recorded)
-	if !isCorrupt || !meansUnreadable(corrupt.Reason) || !s.rereads.running.TryLock() {
+	if !isCorrupt || !mayReadAgain(corrupt.Reason) || !s.rereads.running.TryLock() {
 		return recorded
 	}
 	defer s.rereads.running.Unlock()
@@ -46,5 +48,10 @@ func (s *Store) checkRecord(ctx context.Context, key ds.Key) error {
 	return nil
 }
 
-// meansUnreadable reports whether a record is for an I/O error. Records store only the text of their error.
-func meansUnreadable(reason string) bool { return strings.Contains(reason, syscall.EIO.Error()) }
+// mayReadAgain reports whether a record is for an I/O error, a short file or wrong bytes, rather than for a lost block
+// or a corrupt database. Records store only the text of their error.
+func mayReadAgain(reason string) bool {
+	return slices.ContainsFunc([]error{syscall.EIO, io.EOF, pack.ErrHashMismatch}, func(cause error) bool {
+		return strings.Contains(reason, cause.Error())
+	})
+}
