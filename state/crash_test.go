@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -28,7 +29,7 @@ type trap struct {
 }
 
 func (tr *trap) around(inner vfs.FS) vfs.FS {
-	return errorfs.Wrap(inner, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	return errorfs.Wrap(faultfs.Clonable(inner), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() == errorfs.OpIsRead {
 			return nil
 		}

@@ -90,7 +90,7 @@ func (m *machine) packBytes(dir string) (bytes uint64) {
 func (m *machine) open(listed ...string) {
 	m.Helper()
 	m.close()
-	m.reads = faultfs.New(errorfs.Wrap(m.mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	m.reads = faultfs.New(errorfs.Wrap(faultfs.Clonable(m.mem), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if inject := m.inject.Load(); inject != nil {
 			return (*inject)(op)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	ds "github.com/ipfs/go-datastore"
 
+	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
@@ -50,7 +51,7 @@ func namedBlock(name string) (ds.Key, []byte) {
 
 // wrapFS returns the file system that triggers the power losses.
 func (o *outage) wrapFS() vfs.FS {
-	return errorfs.Wrap(o.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	return errorfs.Wrap(faultfs.Clonable(o.disk), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() == errorfs.OpIsRead || op.Kind == errorfs.OpLock || op.Kind == errorfs.OpFileClose {
 			return nil
 		}

@@ -324,7 +324,7 @@ func TestRebuildWithCrashes(t *testing.T) {
 	before, rng := r.contents(dbPath), rand.New(rand.NewPCG(4, 1))
 	var mu sync.Mutex
 	var crashes []*vfs.MemFS
-	fs := errorfs.Wrap(r.fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	fs := errorfs.Wrap(faultfs.Clonable(r.fs), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose {
 			mu.Lock()
 			defer mu.Unlock()
@@ -358,7 +358,7 @@ func TestNoRebuildAfterPowerCut(t *testing.T) {
 	var mu sync.Mutex
 	var crashes []*vfs.MemFS
 	power := &outage{disk: r.fs, rng: rng}
-	s := openTestHybrid(t, errorfs.Wrap(r.fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	s := openTestHybrid(t, errorfs.Wrap(faultfs.Clonable(r.fs), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData {
 			mu.Lock()
 			defer mu.Unlock()

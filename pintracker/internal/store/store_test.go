@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
@@ -25,7 +26,7 @@ type failingAt struct {
 }
 
 func (f *failingAt) around(inner vfs.FS) vfs.FS {
-	return errorfs.Wrap(inner, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	return errorfs.Wrap(faultfs.Clonable(inner), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() == errorfs.OpIsRead {
 			return nil
 		}
