@@ -62,7 +62,8 @@ func (s *sweeper) mayBeNeeded(ctx context.Context, layout string, pending pendin
 	if passed >= use.neededAt || err != nil {
 		return err != nil, err
 	}
-	return !use.root.Defined() || use.base || !pending.yielding()(use.root), nil
+	// The horizon may have passed the unpin during a grace period, and the Guard then cannot tell whose it was.
+	return !use.root.Defined() || use.base || use.neededAt > use.unusedAt || !pending.yielding()(use.root), nil
 }
 
 // codeOf returns the code of a layout's shards, or "" if they have replicas.

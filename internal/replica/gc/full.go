@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
@@ -163,7 +164,7 @@ func (in *incomplete) changedIn(namespace string) (map[cid.Cid]bool, error) {
 	return changed, err
 }
 
-// namespacesOf returns the namespaces that have a pin, or the pin of which it is a shard.
+// namespacesOf returns the namespaces that have a pin, also in their trash, or the pin of which it is a shard.
 func (in *incomplete) namespacesOf(c cid.Cid) (namespaces []string, _ error) {
 	pin, _, err := in.pinset.Get(c)
 	if err != nil {
@@ -174,7 +175,7 @@ func (in *incomplete) namespacesOf(c cid.Cid) (namespaces []string, _ error) {
 	}
 	claims, err := in.pinset.ClaimsOn(pin.Cid.Cid)
 	for _, claim := range claims {
-		namespaces = append(namespaces, cmp.Or(claim.Namespace, api.DefaultNamespace))
+		namespaces = append(namespaces, cmp.Or(trash.Owner(claim.Namespace), api.DefaultNamespace))
 	}
 	return namespaces, err
 }

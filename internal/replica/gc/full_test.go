@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -279,5 +280,22 @@ func TestRetryWithLocalBlocksYields(t *testing.T) {
 		g.unpin("older")
 		retry(2, 0)
 		_ = g.collect(partial, "older")
+	})
+}
+
+// A pending pin can be restored from the trash. (INV-LINKED)
+func TestTrashedPinKeepsItsNamespacesGarbageOnAFullDisk(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		g.addNamespace("alice")
+		g.acceptIn("alice", "old", api.StatusPinned)
+		_ = g.collect(full)
+		g.acceptIn("alice", "slow", api.StatusPinning)
+		g.unpinIn("alice", "old")
+		pin, _, _ := g.pinset.Get(cidOf("slow").Cid)
+		claims, _ := g.pinset.ClaimsOn(pin.Cid.Cid)
+		g.apply(state.ClaimCommand{Cid: pin.Cid.Cid, Expect: pin.Revision, Pin: &pin, Delete: []state.ClaimRef{{Namespace: "alice"}},
+			Put: []api.Claim{trash.Hide(claims[0], time.Now(), time.Now().Add(time.Hour), "")}}.Encode())
+		g.fillDisk("slow")
+		_ = g.collect(partial, "old")
 	})
 }

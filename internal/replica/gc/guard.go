@@ -156,7 +156,7 @@ func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 	if completed > g.completed || g.deps.Completed == nil {
 		g.collected = g.allowed
 	}
-	if err == nil && urgent && g.incomplete.horizon == 0 && g.incomplete.seen > 0 {
+	if err == nil && urgent && g.incomplete.horizon == 0 && g.incomplete.seen > 0 && !g.incomplete.awaitsShards() {
 		g.incomplete.deriveHorizon()
 	}
 	horizon := g.incomplete.horizon

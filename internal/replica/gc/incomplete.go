@@ -104,8 +104,9 @@ func (in *incomplete) apply(change api.Change) (floor uint64, dropped bool, err 
 	}
 	if exists {
 		in.pins[c] = &entry{revision: pin.Revision, floor: floor}
-		in.noteShard(pin)
-		in.noteShardsOf(pin)
+		if in.noteShard(pin); before == nil || before.revision != pin.Revision {
+			in.noteShardsOf(pin)
+		}
 	}
 	if mayKeepLess(pin, exists) {
 		in.unpinned[c] = change.Index

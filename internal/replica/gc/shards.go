@@ -21,7 +21,7 @@ func (g *Guard) isShardWithoutPin(pin api.Pin) bool {
 
 // noteShard remembers the pin of a shard of this peer. It ignores other pins, and errors.
 func (in *incomplete) noteShard(pin api.Pin) {
-	if in.rootOf == nil || len(in.rootOf) >= maxShards || !layout.Of(pin).IsPart() || !pin.AllocatedTo(in.self) {
+	if !in.remembers(pin) {
 		return
 	}
 	if root := owner.Of(in.pinset, pin); root.Cid != pin.Cid {
@@ -29,11 +29,17 @@ func (in *incomplete) noteShard(pin api.Pin) {
 	}
 }
 
-// noteShardsOf calls noteShard for the shards of a pin, which an add writes before it.
+func (in *incomplete) remembers(pin api.Pin) bool {
+	return in.rootOf != nil && len(in.rootOf) < maxShards && layout.Of(pin).IsPart() && pin.AllocatedTo(in.self)
+}
+
+// noteShardsOf is noteShard for the shards of a pin, which an add writes before it.
 func (in *incomplete) noteShardsOf(pin api.Pin) {
 	if form := layout.Of(pin); in.rootOf != nil && form.HasShards() {
 		for shard := range in.pinset.Shards(form.ID()) {
-			in.noteShard(shard)
+			if in.remembers(shard) {
+				in.rootOf[shard.Cid.Cid] = pin.Cid.Cid
+			}
 		}
 	}
 }
