@@ -119,8 +119,6 @@ func (l *Leader) convertedClaims(by api.Caller, set claims.Set, form api.Form) (
 		had, isOwn := promise.Of(&claim), trash.Owner(claim.Namespace) == by.In()
 		needed := had.Copies
 		switch {
-		case isOwn && claim.Options.Mode.MaxDepth() > 0 && code != "" && claim.Options.ReplicationFactorMin > code.Copies():
-			needed = claim.Options.ReplicationFactorMin // the leader would undo the conversion
 		case claim.Options.Mode.MaxDepth() >= 0 || claim.Form == form:
 			continue
 		case isOwn:

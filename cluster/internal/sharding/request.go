@@ -30,6 +30,11 @@ func Decides(by api.Caller, set claims.Set, form api.Form) bool {
 	if !set.RecordsForms { // the other namespaces could not get their form back
 		return by.May(api.ScopeAdmin) || !slices.ContainsFunc(set.Claims, func(claim api.Claim) bool { return trash.Owner(claim.Namespace) != by.In() })
 	}
+	if code := form.Code(); code != "" && slices.ContainsFunc(set.Claims, func(claim api.Claim) bool {
+		return claim.Options.Mode.MaxDepth() > 0 && claim.Options.ReplicationFactorMin > code.Copies() // see promise.Derive
+	}) {
+		return false
+	}
 	hasSay := by.May(api.ScopeAdmin) || set.FormOf(by.In()) != ""
 	return !set.Shared(by.In()) || hasSay && cmp.Or(set.Wanted().Form, form) == form
 }

@@ -95,8 +95,9 @@ func TestPromisedMinimumOfAShallowClaim(t *testing.T) {
 					c.t.Errorf("the pin gets the code %s, with the warning %q", want, warning)
 				}
 				d.expectCode(want)
-				if _, err := d.convertAs(asCustomer(api.DefaultNamespace), "2+1"); (api.CodeOf(err) == api.CodeConflict) != (want != "3+1") {
-					c.t.Errorf("a conversion to a code that counts as two copies: %v", err)
+				result, err := d.convertAs(asCustomer(api.DefaultNamespace), "2+1")
+				if err != nil || mode != api.ModeDirect && (result.Warning == "" || result.Pin.Sharding.Target().Erasure == "2+1") {
+					c.t.Errorf("a conversion to a code that counts as two copies: %+v, %v", result, err)
 				}
 			})
 		})
