@@ -155,6 +155,10 @@ func (m *gcMarks) explain(ctx context.Context, err error) error {
 	if errors.As(err, &missing) {
 		err = errors.Join(err, m.open.corrupt.RecordMissing(ctx, blockrepo.Key(missing.Cid)))
 	}
+	if _, corrupt := errors.AsType[*blockrepo.CorruptError](err); corrupt {
+		err = fmt.Errorf("%w; if no peer has it, add the content again or remove its pin, which 'cluster-ctl status --filter pin_error' "+
+			"or, for the node's own pins, 'cluster-ctl ipfs pins' lists", err)
+	}
 	if err != nil {
 		return fmt.Errorf("stopped because the blocks in use cannot be determined: %w", err)
 	}

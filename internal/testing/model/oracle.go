@@ -340,6 +340,7 @@ func (r *run) collectGarbage() {
 	}
 	clear(r.unpinned)
 	r.await(func() *Failure {
+		r.removeNodePins() // no peer can repair one that has rotted, and GC says so
 		result := r.gcEverywhere()
 		for _, p := range r.live {
 			if gc, ran := result.PeerMap[p.ID.String()]; !ran || gc.Error != "" {
