@@ -1,7 +1,7 @@
 package catalog
 
 const (
-	addSpace = "Unpin unneeded content and run 'cluster-ctl ipfs gc', raise the limit, use a larger disk, or add a peer."
+	addSpace = "Unpin unneeded content, purge it if its namespace has a trash, and run 'cluster-ctl ipfs gc'; or raise the limit, use a larger disk, or add a peer."
 	runNTP   = "Synchronize the clocks with NTP."
 )
 
