@@ -17,6 +17,7 @@ import (
 const (
 	diskLossRetry   = 10 * time.Second
 	diskRetireRetry = time.Minute
+	diskCopiesRetry = 10 * time.Minute
 )
 
 // errDiskLost fails a write or a pin whose blocks may have been on a disk that has failed since.
@@ -108,6 +109,7 @@ func (n *Node) runDisks(ctx context.Context, o *openNode) {
 	}
 	worker.Run(ctx,
 		worker.Loop("disk-changes", onSignal(disks.Changed(), diskLossRetry, reconcile)),
+		worker.Loop("disk-copies", onSignal(disks.Reconciled(), diskCopiesRetry, disks.FindOnlyCopiesOnce)),
 		worker.Loop("disk-retirement", onSignal(disks.RetireRequested(), diskRetireRetry, disks.MoveRetiring)))
 }
 

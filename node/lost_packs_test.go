@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -86,4 +87,45 @@ func TestCheckRecordsLongDamage(t *testing.T) {
 			r.Errorf("%d blocks are recorded, want all but the distant one: %v", len(r.node.Damaged()), err)
 		}
 	})
+}
+
+// An old copy of a disk takes over the blocks that compaction has moved since. They are found again on the
+// current disk, without GC or Recover, and also after their pin has failed for hours.
+func TestCurrentDiskFollowsOldCopy(t *testing.T) {
+	shape := gendag.File{Leaves: 4, LeafBytes: 64 << 10}
+	for _, away := range []time.Duration{0, 5 * time.Hour} {
+		withScrubRig(t, nodeseam.Limits{}, 4, shape, func(r *scrubRig) {
+			r.pins = slices.DeleteFunc(r.pins, func(p api.Pin) bool { return p.Cid.Cid != slices.Collect(shape.All())[shape.Leaves].Cid() })
+			runFor := func(period time.Duration) {
+				for end := time.Now().Add(period); time.Now().Before(end); <-time.After(max(period/100, time.Second)) {
+					r.node.CheckDisks()
+				}
+			}
+			var disk string
+			r.startTracker()()
+			r.stopNode()
+			edit(r.T, r.dir, "car", shape.Leaf(1).RawData(), func(path string, _ []byte, _ int) { disk = filepath.Dir(path) })
+			old, current := filepath.Join(r.TempDir(), "old"), filepath.Join(r.TempDir(), "current")
+			r.must(os.CopyFS(old, os.DirFS(disk)))
+			r.stopNode = r.startNode()
+			r.must(r.node.GC(r.Context(), nil))
+			r.stopNode()
+			r.must(errors.Join(os.Rename(disk, current), os.Rename(old, disk)))
+			r.stopNode = r.startNode()
+			r.startTracker()()
+			r.stopNode()
+			if r.must(os.RemoveAll(disk)); away == 0 {
+				r.must(os.Rename(current, disk))
+			}
+			r.stopNode = r.startNode()
+			defer r.startTracker()()
+			if away > 0 {
+				runFor(away)
+				r.expectPinned(0)
+				r.must(os.Rename(current, disk))
+			}
+			runFor(20 * time.Second)
+			r.expectPinned(1)
+		})
+	}
 }

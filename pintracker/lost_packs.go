@@ -94,6 +94,49 @@ func (t *Tracker) lossConditions() []api.Condition {
 		Remedy: "Wait; each is repaired as it is found. A disk that has stalled first gets time to return. See 'cluster-ctl disks ls'."})
 }
 
+// retryFoundCopies restarts the repairs whenever the node has found lost blocks on its own disks.
+func (t *Tracker) retryFoundCopies(ctx context.Context) error {
+	if t.repoCheck.losses == nil {
+		return nil
+	}
+	for source := t.repoCheck.losses(); source != nil; t.Resume() {
+		select {
+		case <-source.CopiesFound():
+		case <-ctx.Done():
+			return nil
+		}
+		if err := t.reconciler.restartRepairs(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restartRepairs requeues the running and failed fetches of pins that have lost blocks. A running one waits
+// for other peers, and would not notice that its block is stored again.
+func (r *reconciler) restartRepairs(ctx context.Context) (err error) {
+	r.mu.Lock()
+	for _, o := range r.ops {
+		if o.rec.Loss != "" {
+			o.cancelFetch()
+		}
+	}
+	r.mu.Unlock()
+	for after, left := "", true; left && err == nil && ctx.Err() == nil; {
+		err = r.update(func(b *store.Batch) error {
+			page, err := r.store.Page(api.StatusPinError, after, store.PageSize)
+			for _, e := range page {
+				if after = e.Cid; e.Rec.Loss != "" && err == nil {
+					err = b.Put(e.Cid, &e.Rec, new(record.Due(e.Rec, r.clock.tick())))
+				}
+			}
+			left = len(page) > 0
+			return err
+		})
+	}
+	return err
+}
+
 // lossRecords implements scrub.LossRecords.
 type lossRecords struct{ pinnedRecords }
 

@@ -58,6 +58,7 @@ func (f *fakeLosses) Complete(ctx context.Context, root cid.Cid, _ api.PinMode, 
 func (f *fakeLosses) Searched(packloss.State)      { f.set(packloss.State{}) }
 func (f *fakeLosses) LossChanged() <-chan struct{} { return f.changed }
 func (f *fakeLosses) Unchecked() uint64            { return f.unchecked.Load() }
+func (*fakeLosses) CopiesFound() <-chan struct{}   { return nil }
 func (*fakeLosses) Sync(context.Context) error     { return nil }
 func (*fakeLosses) Repaired() bool                 { return false }
 func (*fakeLosses) Corrupt() []cid.Cid             { return nil }

@@ -180,6 +180,7 @@ func (t *Tracker) Run(ctx context.Context) error {
 		g.Go(func() error { return worker.Essential("pinner", t.pinner.run).Run(gctx) })
 		g.Go(func() error { return worker.Essential("unpinner", t.unpinner.run).Run(gctx) })
 		g.Go(func() error { return t.orphans.run(gctx) })
+		g.Go(func() error { return t.retryFoundCopies(gctx) })
 	}
 	err = g.Wait()
 	t.pinner.clear()

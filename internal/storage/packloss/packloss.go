@@ -33,6 +33,8 @@ type Source interface {
 	Unchecked() (epoch uint64)
 	// LossChanged receives when a state gets its ID, or ends without a search. It is for one receiver.
 	LossChanged() <-chan struct{}
+	// CopiesFound receives after lost blocks were found in other packs. It is for one receiver.
+	CopiesFound() <-chan struct{}
 	// Complete reports whether all blocks of a pin are stored. It reads only those that have links, and
 	// records nothing about absent ones. pace may be nil.
 	Complete(ctx context.Context, root cid.Cid, mode api.PinMode, pace Pace) (bool, error)

@@ -53,6 +53,8 @@ type Disks struct {
 
 	loss        atomic.Pointer[loss]
 	lossChanged chan struct{} // capacity 1
+	reconciled  chan struct{} // capacity 1
+	copiesFound chan struct{} // capacity 1
 	corruptOnly corruptOnly
 }
 
@@ -66,7 +68,8 @@ func findDisks(wrapped ds.Datastore, corrupt *CorruptBlocks) *Disks {
 	if found == nil {
 		return nil
 	}
-	d := &Disks{Set: found.disks, store: found, corrupt: corrupt, lossChanged: make(chan struct{}, 1)}
+	d := &Disks{Set: found.disks, store: found, corrupt: corrupt, lossChanged: make(chan struct{}, 1),
+		reconciled: make(chan struct{}, 1), copiesFound: make(chan struct{}, 1)}
 	d.loss.Store(found.lossAtStart(corrupt))
 	if corrupt != nil {
 		corrupt.disks = d
@@ -116,8 +119,38 @@ func (d *Disks) FindOnlyCopies(ctx context.Context) error {
 	if err := d.store.packs.Load().FindOnlyCopies(ctx); err != nil {
 		return fmt.Errorf("search for copies of lost blocks: %w", err)
 	}
+	return d.announceCopies(ctx, d.store.packs.Load().TakeFoundCopies())
+}
+
+// FindOnlyCopiesOnce is FindOnlyCopies once for each loss, and again when a disk returns. It does nothing until
+// the pins of the loss are queued, so that their repair starts first. Call it whenever Reconciled receives.
+func (d *Disks) FindOnlyCopiesOnce(ctx context.Context) error {
+	packs, losses := d.store.packs.Load(), d.Losses()
+	if packs == nil || d.Loss().Open() {
+		return nil
+	}
+	if err := packs.FindOnlyCopiesOnce(ctx, losses); err != nil {
+		return fmt.Errorf("search for copies of lost blocks: %w", err)
+	}
+	if !packs.TakeFoundCopies() {
+		return nil
+	}
+	return d.announceCopies(ctx, true)
+}
+
+// announceCopies drops the records of the blocks that are present again, and then signals CopiesFound if found is set.
+func (d *Disks) announceCopies(ctx context.Context, found bool) error {
+	if found {
+		defer signal(d.copiesFound)
+	}
 	return d.corrupt.clearReturned(ctx)
 }
+
+// Reconciled receives after each Reconcile.
+func (d *Disks) Reconciled() <-chan struct{} { return d.reconciled }
+
+// CopiesFound implements packloss.Source.
+func (d *Disks) CopiesFound() <-chan struct{} { return d.copiesFound }
 
 // lostAnyPack reports whether the index may have blocks in missing packs, recorded or not.
 func (d *Disks) lostAnyPack() bool {

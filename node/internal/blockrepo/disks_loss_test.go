@@ -300,3 +300,36 @@ func TestOnlyCopiesOfUnrecordedLoss(t *testing.T) {
 		}
 	})
 }
+
+// The automatic search waits until the pins are queued. It runs once for a loss, also across restarts, and again
+// when a disk returns.
+func TestOnlyCopiesAreSearchedOnce(t *testing.T) {
+	onMachine(t, func(m *machine) {
+		expectScans := func(want int64, when string) {
+			m.Helper()
+			before := m.store.IndexScans()
+			m.must(errors.Join(m.disks.FindOnlyCopiesOnce(m.Context()), m.disks.FindOnlyCopiesOnce(m.Context())))
+			if got := m.store.IndexScans() - before; got != want {
+				m.Errorf("%s, the index was scanned %d times, want %d", when, got, want)
+			}
+		}
+		m.loseNewerCopies()
+		m.settle()
+		m.unmount("/a")
+		m.disks.Check()
+		synctest.Wait()
+		expectScans(0, "before the pins are queued")
+		m.wait()
+		expectScans(1, "after the loss")
+		m.open(threeDisks...)
+		m.wait()
+		expectScans(0, "after a restart")
+		m.expectLost(8)
+		m.mount("/a", "/a")
+		m.wait()
+		expectScans(1, "after a disk has returned")
+		if m.expectLost(0); len(m.disks.CopiesFound()) == 0 {
+			m.Error("the copies were not announced")
+		}
+	})
+}

@@ -179,6 +179,7 @@ func (d *Disks) Reconcile(ctx context.Context) error {
 	if packs == nil {
 		return nil
 	}
+	defer signal(d.reconciled)
 	searched := last.searched.Load()
 	if searched {
 		if err := last.missing.Forget(); err != nil {

@@ -21,9 +21,13 @@ const (
 	// placePrefix starts the keys that say where each of these files was last seen: its size or asRecorded,
 	// then the ID of its disk. Earlier releases neither write nor delete them.
 	placePrefix = IndexPrefix + "@"
-	// forgottenKey exists while the index may refer to absent files that the catalog no longer lists.
+	// forgottenKey exists while the index may refer to absent files that the catalog no longer lists. Its value
+	// is the state of FindOnlyCopiesOnce, which earlier releases ignore.
 	forgottenKey = IndexPrefix + "?"
 )
+
+// Values of forgottenKey.
+const searchDue, searchBegun, searchDone = "", "begun", "done"
 
 // Special values of a pack's length or size.
 const (
@@ -76,6 +80,9 @@ func (s *Store) recordSize(v *diskset.Volume, number uint64, size int64) error {
 	if length := decodeLength(value); !listed {
 		// Only a scan of the index can tell whether it is long enough.
 		err = errors.Join(batch.Set(fileKey(number), nil, nil), s.noteSeen(batch, number, 0))
+		if s.AnyForgotten() { // it may have copies of their blocks
+			err = errors.Join(err, batch.Set([]byte(forgottenKey), []byte(searchDue), nil))
+		}
 	} else if length != unknown && size >= length {
 		if size > length { // it may have been restored
 			err = errors.Join(batch.Set(fileKey(number), encodeLength(size), nil), s.noteSeen(batch, number, length))

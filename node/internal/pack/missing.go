@@ -108,7 +108,7 @@ func (m *Missing) Forget() (err error) {
 		case length == absent:
 			recorded, _, failed := s.readKey(fileKey(number)) // noted so that a pack that returns needs no scan
 			err = errors.Join(err, failed, s.noteSeen(batch, number, decodeLength(recorded)),
-				batch.Delete(fileKey(number), nil), batch.Set([]byte(forgottenKey), nil, nil))
+				batch.Delete(fileKey(number), nil), batch.Set([]byte(forgottenKey), []byte(searchDue), nil))
 		default:
 			err = errors.Join(err, batch.Set(fileKey(number), encodeLength(length), nil))
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	ds "github.com/ipfs/go-datastore"
@@ -36,6 +37,37 @@ func (s *Store) FindOnlyCopies(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
+// FindOnlyCopiesOnce is FindOnlyCopies, unless it has completed since packs were last forgotten or added, also
+// before a restart. losses is diskset.Set.Losses at a moment when all missing packs were forgotten.
+func (s *Store) FindOnlyCopiesOnce(ctx context.Context, losses uint64) error {
+	if due, err := s.advanceSearch(searchBegun, searchDue, searchBegun); !due {
+		return err
+	}
+	if err := s.FindOnlyCopies(ctx); err != nil {
+		return err
+	}
+	if losses != s.disks.Losses() || len(s.uncheckedVolumes()) > 0 { // it may have skipped a disk
+		return nil
+	}
+	_, err := s.advanceSearch(searchDone, searchBegun)
+	return err
+}
+
+// advanceSearch sets forgottenKey to next if it has one of the values from, and reports whether it did.
+func (s *Store) advanceSearch(next string, from ...string) (bool, error) {
+	s.catalogMu.Lock()
+	defer s.catalogMu.Unlock()
+	now, found, err := s.readKey([]byte(forgottenKey))
+	if !found || !slices.Contains(from, string(now)) {
+		return false, err
+	}
+	err = s.index.Set([]byte(forgottenKey), []byte(next), pebble.NoSync)
+	return err == nil, err
+}
+
+// TakeFoundCopies reports whether an older copy of a lost block was indexed since its last call.
+func (s *Store) TakeFoundCopies() bool { return s.foundCopies.Swap(false) }
+
 // reindexOnlyCopies points the index to a pack for each of its intact blocks whose indexed copy is in an
 // absent file. The pack has such blocks if they were moved, or fetched again while its disk was away. It
 // returns errOnlyCopy if the index then has any block in the pack, which an earlier call may have found.
@@ -63,6 +95,7 @@ func (s *Store) reindexOnlyCopies(number uint64) error {
 		return s.index.Set(indexKey(key), at.encode(), pebble.NoSync)
 	})
 	if found {
+		s.foundCopies.Store(true)
 		s.disks.NoteReturnedBlocks()
 	}
 	if found || needed {

@@ -64,6 +64,7 @@ type Store struct {
 
 	compactLock chan struct{} // held during CollectGarbage
 	indexScans  atomic.Int64
+	foundCopies atomic.Bool // see TakeFoundCopies
 }
 
 // sealedFile is a pack that is finished and synced.
