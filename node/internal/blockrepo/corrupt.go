@@ -274,7 +274,7 @@ func (d *CorruptBlocks) RecordNewUnreadable(ctx context.Context, err error) erro
 		for _, one := range joined.Unwrap() {
 			left = append(left, d.RecordNewUnreadable(ctx, one))
 		}
-		return errors.Join(left...)
+		return pack.JoinFailures(left...)
 	}
 	if unreadable, ok := errors.AsType[*pack.UnreadableError](err); ok && d.Check(unreadable.Block) != nil {
 		return nil

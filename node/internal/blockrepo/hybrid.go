@@ -374,10 +374,10 @@ func (s *hybridStore) collect(ctx context.Context, short *pack.Shortage) error {
 		err = p.Compact(ctx, short)
 	}
 	if s.legacy != nil {
-		err = errors.Join(err, s.legacy.CollectGarbage(ctx))
+		err = pack.JoinFailures(err, s.legacy.CollectGarbage(ctx))
 	}
 	if ctx.Value(fullCompactionKey{}) != nil || s.db.needsCompaction() {
-		err = errors.Join(err, s.db.CollectGarbage(ctx))
+		err = pack.JoinFailures(err, s.db.CollectGarbage(ctx))
 	}
 	return err
 }

@@ -2,7 +2,6 @@ package blockrepo
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"time"
@@ -48,7 +47,7 @@ func (s *Store) FreeSpace(ctx context.Context) error {
 	h := s.disks.store
 	err := h.collect(ctx, &pack.Shortage{Ended: func() bool { return !s.isShort(ctx, 2) }, Full: func() bool { return s.isFull(ctx) },
 		Room: s.space.onDisks, Corrupt: s.corrupt})
-	return errors.Join(err, h.db.reclaimBlocks(ctx, pebbledb.Bytes(h.db.DB)/leftoverShare))
+	return pack.JoinFailures(err, h.db.reclaimBlocks(ctx, pebbledb.Bytes(h.db.DB)/leftoverShare))
 }
 
 // reclaimBlocks returns the space of deleted blocks to the disk, except for up to leave bytes. Compacting the tables

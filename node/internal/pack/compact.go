@@ -130,7 +130,7 @@ func (s *Store) compact(ctx context.Context, packs []tally, seen lossState, shor
 		}
 	}
 	err := s.withBlocks(ctx, irregular, func(u *usage) error { return finish(u, s.moveBlocks(ctx, u.file, u.blocks, short)) })
-	return errors.Join(append(failed, err)...)
+	return JoinFailures(append(failed, err)...)
 }
 
 // copyOf returns the write that moves a block, or an UnreadableError. During a shortage a corrupt block moves too, once

@@ -108,6 +108,8 @@ func TestCompactDuringShortage(t *testing.T) {
 	before := s.Bytes()
 	if err := s.Compact(t.Context(), short); !errors.Is(err, api.ErrNoSpace) || s.Bytes() != before {
 		t.Fatalf("without room, %d bytes became %d: %v", before, s.Bytes(), err)
+	} else if text := err.Error(); strings.Contains(text, "\n") || strings.Count(text, "delete or move") != 1 {
+		t.Errorf("the error is not one line with one remedy: %q", text)
 	}
 	room = 2 * testFile
 	if err := s.Compact(t.Context(), short); err != nil || !s.exists(files[0]) || s.exists(files[1]) {
