@@ -67,10 +67,10 @@ func (c *Decider) fillUp(ctx context.Context, req api.PinRequest, options api.Pi
 		request.Bytes = max(request.Bytes, req.Written)
 	}
 	if len(holders) < request.Min { // a new leader may still be waiting for reports
-		_ = c.withPeers(ctx, func(peers *allocator.Peers) error { _, err := peers.Place(request); return err })
+		_ = c.withPeers(ctx, func(peers *allocator.Peers) error { _, err := c.placeOn(peers, request); return err })
 	}
 	for peers := c.Peers(failed); request.Min > 0; request.Min-- { // get as close to the minimum as possible
-		if decision, err := peers.Place(request); err == nil {
+		if decision, err := c.placeOn(peers, request); err == nil {
 			decision = c.avoidLate(ctx, peers, request, decision, len(failed) > 0)
 			return append(holders, decision.Added[:min(missing, len(decision.Added))]...)
 		}

@@ -115,7 +115,7 @@ func (a attempt) rulesOut(candidate allocator.Candidate, req *allocator.Request)
 		backoff = minDeclineBackoff
 	}
 	candidate.Garbage = 0
-	return a.declined && (time.Since(a.at) <= backoff || !candidate.HasRoom(req) || candidate.Free < a.free+a.free/4)
+	return a.declined && (time.Since(a.at) <= backoff || !mayFit(candidate, req) || candidate.Free < a.free+a.free/4)
 }
 
 // formerDecliners returns the peers other than its holders that a pin should not move to.
@@ -287,10 +287,10 @@ func (c *Decider) noSpaceError(pin api.Pin, unable map[peer.ID]bool) error {
 	free := uint64(0)
 	for _, candidate := range candidates {
 		if candidate.Usable && !candidate.Leaving && !pin.AllocatedTo(candidate.ID) && !req.HasSibling(candidate.ID) {
-			if !unable[candidate.ID] && candidate.HasRoom(&req) {
+			if !unable[candidate.ID] && mayFit(candidate, &req) {
 				return nil
 			}
-			free = max(free, candidate.Left())
+			free = max(free, candidate.Free)
 		}
 	}
 	if req.Bytes == 0 {

@@ -10,7 +10,9 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
+	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
@@ -35,16 +37,20 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 		return api.Explanation{}, err
 	}
 	status = c.ofWholeCopies(ctx, pin, status)
-	peers := c.Peers(nil)
+	reports := copies.In(status)
 	request := c.requestFor(pin)
 	if reported := largest(status); !pin.RootOnly() && reported.improves(pinSize{request.Bytes, request.More}) {
 		request.Bytes, request.More = reported.bytes, reported.partial
 	}
+	peers, full := c.peersAsMoved(pin, reports, &request)
 	reasons, placeErr := peers.Explain(request)
-	out, reports := api.Explanation{Pin: pin}, copies.In(status)
+	out := api.Explanation{Pin: pin}
 	for _, reason := range reasons {
 		short := reports.Holder(reason.Peer).PinInfoShort
 		held := pin.IsEverywhere() || pin.AllocatedTo(reason.Peer)
+		if full[reason.Peer] {
+			reason.Text = "kept: it has no space for the pin, and stays a holder until another peer can take it"
+		}
 		out.Peers = append(out.Peers, api.PeerReason{Peer: reason.Peer, PeerName: c.deps.Peers.NameOf(reason.Peer), Tags: reason.Tags,
 			Allocated: held, Chosen: reason.Chosen, Why: reason.Text, Score: reason.Score,
 			Does: describeStatus(short, pin.Mode, held, c.deps.Wall()), Status: short})
@@ -59,6 +65,35 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 	}
 	err = c.explainShards(ctx, &out, status.Sharding)
 	return out, err
+}
+
+// peersAsMoved returns the peers as the leader's next move of a pin sees them: holders that were replaced, and those in
+// full, which have no space for it, do not count as replicas. Peers that have declined it do not replace those.
+func (c *Decider) peersAsMoved(pin api.Pin, reports copies.Reports, req *allocator.Request) (_ *allocator.Peers, full map[peer.ID]bool) {
+	candidates, _ := c.Look(nil)
+	replaced, full := c.replacedHolders(pin), map[peer.ID]bool{}
+	for i := range candidates {
+		switch candidate := &candidates[i]; {
+		case slices.Contains(replaced, candidate.ID):
+			candidate.Live = false
+		case slices.Contains(pin.Allocations, candidate.ID) && lacksSpace(reports.Holder(candidate.ID).PinInfoShort):
+			candidate.Leaving, full[candidate.ID] = true, true
+		}
+	}
+	if len(full) > 0 {
+		declined := c.formerDecliners(req)
+		for i := range candidates {
+			if candidate := &candidates[i]; slices.Contains(declined, candidate.ID) {
+				candidate.Usable, candidate.Why = false, "it has declined the pin"
+			}
+		}
+	}
+	peers, _, _ := c.placeOrOverbook(allocator.NewPeers(candidates, c.cfg.SpreadBy), *req) // the caller gets the error from Explain
+	return peers, full
+}
+
+func lacksSpace(s api.PinInfoShort) bool {
+	return s.Status == api.StatusPinError && s.ErrorCode == api.CodeNoSpace
 }
 
 // remedy describes the repair of a pin that has the given number of trusted holders. moving means
@@ -114,6 +149,8 @@ func summary(e api.Explanation, placeErr error) string {
 		text += "; it cannot be placed as required: " + placeErr.Error()
 	case moving:
 		text += "; better holders are available, and the leader will move it within minutes"
+	case !e.Pin.IsEverywhere() && slices.ContainsFunc(e.Peers, func(p api.PeerReason) bool { return p.Allocated && lacksSpace(p.Status) }):
+		text += "; a holder has no space for it, and no other peer can take its replica now"
 	case !e.Pin.IsEverywhere() && holders < e.Pin.ReplicationFactorMax:
 		text += fmt.Sprintf("; it should have %d holders and will get more when peers can take it", e.Pin.ReplicationFactorMax)
 	}

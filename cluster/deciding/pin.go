@@ -240,7 +240,7 @@ func (c *Decider) withinReach(req api.PinRequest, options api.PinOptions, chosen
 	if slices.ContainsFunc(chosen, func(id peer.ID) bool { return !cut[id] }) {
 		return chosen
 	}
-	decision, err := c.Peers(cut).Place(c.newRequest(req.Cid, options, nil))
+	decision, err := c.placeOn(c.Peers(cut), c.newRequest(req.Cid, options, nil))
 	if err != nil || len(decision.Allocations) < len(chosen) || len(decision.Unmet) > 0 {
 		return chosen
 	}

@@ -24,7 +24,7 @@ func asNoSpace(err error, peers *allocator.Peers, req *allocator.Request) error 
 	}
 	full := 0
 	for _, candidate := range peers.Candidates() {
-		if candidate.Why == noSpace || candidate.Usable && !candidate.HasRoom(req) && !slices.Contains(req.Have, candidate.ID) {
+		if candidate.Why == noSpace || candidate.Usable && !mayFit(candidate, req) && !slices.Contains(req.Have, candidate.ID) {
 			full++
 		} else if !candidate.Usable {
 			return err
@@ -90,7 +90,7 @@ func (c *Decider) rebalanceSource(id api.Cid, have []peer.ID, limit int) peer.ID
 func (c *Decider) Consider() func(api.Pin) (allocator.Decision, error) {
 	peers := c.Peers(nil)
 	return func(pin api.Pin) (allocator.Decision, error) {
-		return peers.Place(c.requestFor(pin))
+		return c.placeOn(peers, c.requestFor(pin))
 	}
 }
 
@@ -187,20 +187,14 @@ func (c *Decider) Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]boo
 
 // replaceWhole is Replace with the peers that can hold the entire pin.
 func (c *Decider) replaceWhole(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error) {
-	command, err := c.replace(ctx, pin, c.Peers(lost), copied, pin.ReplicationFactorMin)
+	peers := c.Peers(lost)
+	command, err := c.replace(ctx, pin, peers, copied, pin.ReplicationFactorMin)
 	// One claim's minimum must not keep the others from getting their replicas.
 	if len(lost) == 0 && !pin.Claimed || !errors.Is(err, api.ErrNotEnoughPeers) {
 		return command, err
 	}
-	// Pending fetch sizes are estimates and can be far too high during a bulk write. Ignore them rather
-	// than delay a repair.
-	candidates, _ := c.Look(lost)
-	for i := range candidates {
-		candidates[i].Coming = 0
-	}
-	peers := allocator.NewPeers(candidates, c.cfg.SpreadBy)
-	for minReplicas := pin.ReplicationFactorMin; minReplicas > 0; minReplicas-- {
-		if some, failed := c.replace(ctx, pin, peers, copied && minReplicas == pin.ReplicationFactorMin, minReplicas); failed == nil {
+	for minReplicas := pin.ReplicationFactorMin - 1; minReplicas > 0; minReplicas-- {
+		if some, failed := c.replace(ctx, pin, peers, false, minReplicas); failed == nil {
 			return some, nil
 		}
 	}
@@ -233,7 +227,7 @@ func (c *Decider) placeMany() placeFunc {
 	peers := c.Peers(nil)
 	waited := false
 	return func(ctx context.Context, req allocator.Request) (allocator.Decision, error) {
-		decision, err := peers.Place(req)
+		decision, err := c.placeOn(peers, req)
 		if errors.Is(err, api.ErrNotEnoughPeers) && !waited {
 			waited = true
 			decision, err = c.place(ctx, req)

@@ -35,7 +35,7 @@ func (c *Decider) shallowHolders(pin api.Pin, lost map[peer.ID]bool) ([]peer.ID,
 	if options.ReplicationFactorMax <= 0 {
 		return nil, err
 	}
-	decision, _ := c.Peers(lost).Place(c.newRequest(pin.Cid, options, pin.Allocations)) // no peer is added if it fails
+	decision, _ := c.placeOn(c.Peers(lost), c.newRequest(pin.Cid, options, pin.Allocations)) // no peer is added if it fails
 	return decision.Added, nil
 }
 

@@ -68,7 +68,7 @@ func (s pinSize) improves(before pinSize) bool {
 // size that is only an estimate, it fetches the size from the holders and runs it again. A new pin
 // has no known size; a peer that cannot fit it declines it.
 func (c *Decider) placeWithSize(ctx context.Context, peers *allocator.Peers, req allocator.Request) (allocator.Decision, error) {
-	decision, err := peers.Place(req)
+	decision, err := c.placeOn(peers, req)
 	if needsSize := decision.Unsized || req.More && errors.Is(err, api.ErrNotEnoughPeers); !needsSize || len(req.Have) == 0 {
 		return decision, err
 	}
@@ -88,7 +88,7 @@ func (c *Decider) placeWithSize(ctx context.Context, peers *allocator.Peers, req
 	}
 	c.sizes.update(pin.Cid, reported)
 	req.Bytes, req.More = reported.bytes, reported.partial
-	return peers.Place(req)
+	return c.placeOn(peers, req)
 }
 
 // NoteSizes caches the pin sizes found in status replies. infos must be in the same order as pins,

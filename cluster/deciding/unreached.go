@@ -48,7 +48,7 @@ func (c *Decider) decideUnreached(ctx context.Context, req api.PinRequest) (resu
 		pin.Shard = pin.RootOnly()
 		request := c.newRequest(req.Cid, pin.PinOptions, nil)
 		request.Siblings = siblings.Holders(c.deps.State, pin)
-		decision, err := c.Peers(failed).Place(request)
+		decision, err := c.placeOn(c.Peers(failed), request)
 		if err == nil && len(decision.Allocations) > 0 && len(decision.Unmet) == 0 {
 			req.Allocations = decision.Allocations
 			return c.decidePin(ctx, req)
