@@ -104,7 +104,10 @@ func TestCustomerKeepsOnlyItsOwnGarbageOnAFullDisk(t *testing.T) {
 			g.Errorf("the reason does not name the customer: %v", err)
 		}
 		g.fillDisk("slow")
-		_ = g.collect(partial, "old of alice")
+		began := time.Now()
+		if _ = g.collect(partial, "old of alice"); time.Since(began) > 2*customersTimeout {
+			g.Errorf("the GC waited for %s", time.Since(began))
+		}
 	})
 }
 

@@ -25,6 +25,8 @@ import (
 const (
 	// awaitTimeout is how long a GC waits for pins that are still being fetched before it is deferred.
 	awaitTimeout = 20 * time.Second
+	// customersTimeout replaces it on a full disk if only customers' pins are pending: GC can free the garbage of others.
+	customersTimeout = 5 * time.Second
 	// sampleInterval is how often Run records which members are down.
 	sampleInterval = 5 * time.Second
 	// refreshInterval is how often Run reads the pinset's changes and polls incomplete pins, during a
@@ -138,10 +140,10 @@ func (g *Guard) active() bool {
 // true and nil if they do. Otherwise the error names a pending pin, and proceed reports whether the
 // GC should still run: to remove what an earlier run had to keep, or because the disk is full.
 func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
-	deadline := time.Now().Add(awaitTimeout)
+	began := time.Now()
 	target, err := g.refresh(ctx, latest)
 	urgent := g.deps.Node != nil && g.short(ctx)
-	for wait := 10 * time.Millisecond; err == nil && !g.reached(target) && time.Now().Before(deadline); wait = min(2*wait, time.Second) {
+	for wait := 10 * time.Millisecond; err == nil && !g.reached(target) && time.Since(began) < g.patience(urgent); wait = min(2*wait, time.Second) {
 		if !backoff.Sleep(ctx, wait) {
 			return false, ctx.Err()
 		}
@@ -193,6 +195,16 @@ func (g *Guard) Prepare(ctx context.Context) error {
 		return err
 	}
 	return nil
+}
+
+// patience returns how long Await waits in all for the pins that are pending now.
+func (g *Guard) patience(urgent bool) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if urgent && !g.incomplete.pendingNamespaces()[everything] {
+		return customersTimeout
+	}
+	return awaitTimeout
 }
 
 func (g *Guard) reached(target uint64) bool { return g.horizon() >= target }
