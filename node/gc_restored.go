@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -15,12 +16,17 @@ import (
 const (
 	// restoredPoll is the least time between two checks of the pins after the database has gone back.
 	restoredPoll = 10 * time.Second
+	// unlistedRetry replaces it after errUnlisted.
+	unlistedRetry = time.Second
 	// maxAwaitedPins limits openNode.awaited.
 	maxAwaitedPins = 10_000
 )
 
 // errOlderDatabase ends a GC run during which a disk has returned with packs that are newer than the database.
 var errOlderDatabase = api.Errorf(api.CodeUnavailable, "the block database is older than the packs of a disk that has just returned; see the alert damage")
+
+// errUnlisted means that the listing of this peer's pins failed before its first pin, as it does without a leader.
+var errUnlisted = errors.New("it must list the pins first")
 
 // releaseGC returns nil if the database is not known to have lost anything that a pin still needs. The
 // caller holds gc.running.
@@ -35,10 +41,11 @@ func (n *Node) releaseGC(ctx context.Context, o *openNode) error {
 }
 
 // awaitRestored ends the alert about an older database once the pins are back, even if no GC is due. It
-// runs until ctx ends, and checks for at most a tenth of the time.
+// runs until ctx ends, and checks for at most a tenth of the time. The first check does not wait, because GC also
+// waits for the pins that are accepted before it, and their content may not exist.
 func (n *Node) awaitRestored(ctx context.Context, o *openNode) {
-	for pause := restoredPoll; backoff.Sleep(ctx, pause); {
-		if !o.store.Disks().Unreported() && !n.recovery.AnyOlder() {
+	for pause := time.Duration(0); backoff.Sleep(ctx, pause); {
+		if pause = restoredPoll; !o.store.Disks().Unreported() && !n.recovery.AnyOlder() {
 			continue
 		}
 		select {
@@ -47,11 +54,14 @@ func (n *Node) awaitRestored(ctx context.Context, o *openNode) {
 			continue
 		}
 		begun := time.Now()
-		if err := n.releaseGC(ctx, o); err != nil {
+		err := n.releaseGC(ctx, o)
+		if err != nil {
 			n.logger.Debug("GC still waits", "err", err)
 		}
 		<-n.gc.running
-		pause = max(restoredPoll, 10*time.Since(begun))
+		if pause = max(restoredPoll, 10*time.Since(begun)); errors.Is(err, errUnlisted) {
+			pause = unlistedRetry
+		}
 	}
 }
 
@@ -66,8 +76,10 @@ func (n *Node) checkRestored(ctx context.Context, o *openNode, before time.Time)
 	}
 	var failed error
 	var first api.Cid
+	var listed bool
 	missing := map[cid.Cid]bool{}
 	err := list(ctx, func(pin api.Pin) bool {
+		listed = true
 		later := pin.Timestamp.After(before)
 		if before.IsZero() {
 			later = o.awaited != nil && !o.awaited[pin.Cid.Cid]
@@ -83,7 +95,9 @@ func (n *Node) checkRestored(ctx context.Context, o *openNode, before time.Time)
 		}
 		return failed == nil && len(missing) <= maxAwaitedPins
 	})
-	if err != nil || failed != nil {
+	if err != nil && !listed {
+		return fmt.Errorf("%w: %w", errUnlisted, err)
+	} else if err != nil || failed != nil {
 		return fmt.Errorf("it must check the pins first: %w", cmp.Or(err, failed))
 	}
 	if before.IsZero() && o.awaited == nil && len(missing) <= maxAwaitedPins {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -17,18 +18,36 @@ import (
 
 // allocatedPins is a pinset for nodeseam.Cluster.Allocated.
 type allocatedPins struct {
+	mu   sync.Mutex // the node lists the pins as soon as it has started
 	pins []api.Pin
 	err  error
+}
+
+func (a *allocatedPins) fail(err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.err = err
+}
+
+// keep removes all but the first pins.
+func (a *allocatedPins) keep(first int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.pins = a.pins[:first]
 }
 
 func (a *allocatedPins) add(c cid.Cid) api.Pin {
 	pin := dataPin(c)
 	pin.Timestamp = time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC) // the peer's clock is behind
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	a.pins = append(a.pins, pin)
 	return pin
 }
 
 func (a *allocatedPins) list(_ context.Context, visit func(api.Pin) bool) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	for _, pin := range a.pins {
 		if a.err != nil || !visit(pin) {
 			break
@@ -127,9 +146,9 @@ func TestGCWithOlderDatabase(t *testing.T) {
 			if n = start(t, c); n.ops.open.repoID == id {
 				t.Error("the repository has the same ID")
 			}
-			pinset.err = errors.New("no leader")
+			pinset.fail(errors.New("no leader"))
 			expectGCWaits(t, n, "no leader")
-			pinset.err = nil
+			pinset.fail(nil)
 			expectGCWaits(t, n, root.Cid().String())
 			var err error
 			switch end {
@@ -139,14 +158,14 @@ func TestGCWithOlderDatabase(t *testing.T) {
 				err = os.RemoveAll(asideDir(t, c.Dir))
 				fallthrough
 			default:
-				pinset.pins = pinset.pins[:1]
+				pinset.keep(1)
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
 			pinset.add(rawBlock(t, []byte("a later pin of absent content")).Cid())
 			expectGCRuns(t, n)
-			pinset.pins = pinset.pins[:len(pinset.pins)-1]
+			pinset.keep(len(pinset.pins) - 1)
 			pinset.expectComplete(t, n)
 		})
 	}
