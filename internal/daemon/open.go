@@ -448,6 +448,7 @@ func (d *Daemon) initGC() {
 			Completed:  d.completedGCs,
 			Now:        d.now,
 			Members:    d.reusePeers(),
+			Saved:      gc.HorizonFile{FS: d.seams.FS, Path: filepath.Join(d.opts.Dir, "tracker", "gc-horizon")},
 			Logger:     d.loggerFor("gc"),
 		},
 		Self:        d.ID(),

@@ -62,11 +62,11 @@ func (c *Coordinator) Init(deps CoordinatorDeps) {
 	deps.self = deps.Self
 	c.deps = deps
 	if deps.External {
-		deps.Node, deps.Completed = nil, nil
+		deps.Node, deps.Completed, deps.Saved = nil, nil, HorizonFile{}
 		c.unpins = NewGuard(deps.GuardDeps)
 	}
 	c.guard = NewGuard(deps.GuardDeps)
-	deps.Node, deps.forAllPeers = nil, true
+	deps.Node, deps.Saved, deps.forAllPeers = nil, HorizonFile{}, true
 	c.stripes = NewGuard(deps.GuardDeps)
 	c.stripes.absence = c.guard.absence
 }

@@ -126,20 +126,29 @@ func (in *incomplete) pendingNamespaces() map[string]bool {
 	return pending
 }
 
-// deriveHorizon gives a Guard without a horizon the index before the first change of any namespace with a pending pin,
-// if the change feed still has that. No later index is known to be safe: the feed does not say which change accepted a
-// pin, nor whether an unpinned one was pending. Links to other namespaces may reach further back, so the disk must be full.
-func (in *incomplete) deriveHorizon() {
-	horizon := in.target
+// beforePending returns the index before the first change of any namespace with a pending pin, or 0 if the change feed
+// has dropped that. The feed does not say which change accepted a pin, nor whether an unpinned one was pending.
+func (in *incomplete) beforePending() uint64 {
+	index := in.target
 	for namespace := range in.pendingNamespaces() {
 		first, err := in.pinset.NamespaceChanges(namespace, 0, 1)
 		if err != nil || len(first) == 0 {
-			return
+			return 0
 		}
-		horizon = min(horizon, first[0].Index-1)
+		index = min(index, first[0].Index-1)
+	}
+	return index
+}
+
+// deriveHorizon gives a Guard without a horizon the saved one or beforePending, whichever is later, if the change feed
+// reaches back to it. Links to other namespaces may reach further back, so the disk must be full.
+func (in *incomplete) deriveHorizon(saved uint64) {
+	horizon := in.beforePending()
+	if saved <= in.target {
+		horizon = max(horizon, saved)
 	}
 	changes, known := in.pinset.Changes(horizon)
-	if !known {
+	if horizon == 0 || !known {
 		return
 	}
 	for _, change := range changes {

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -147,6 +148,34 @@ func TestFullDiskAfterARestart(t *testing.T) {
 				g.fillDisk("slow", "new")
 				_ = g.collect(test.want, test.kept...)
 			})
+		})
+	}
+}
+
+// A peer that restarts on a full disk goes on from its saved horizon, however old the customer is. (INV-LINKED)
+func TestFullDiskWithASavedHorizon(t *testing.T) {
+	for content, want := range map[string]string{"": partial, "corrupt": deferred, "99999999": deferred} {
+		withGuard(t, func(g *guarded) {
+			for _, namespace := range []string{"alice", "bob"} {
+				g.addNamespace(namespace)
+				g.acceptIn(namespace, "old of "+namespace, api.StatusPinned)
+			}
+			g.trimFeed()
+			time.Sleep(3 * lag)
+			g.acceptIn("alice", "slow", api.StatusPinning)
+			g.unpinIn("alice", "old of alice")
+			g.unpinIn("bob", "old of bob")
+			time.Sleep(3 * lag)
+			if file := g.guard.deps.Saved; content != "" {
+				if err := atomicfile.Replace(file.FS, file.Path, []byte(content)); err != nil {
+					g.Fatal(err)
+				}
+			}
+			g.guard = NewGuard(g.guard.deps)
+			g.unpins = g.guard
+			_ = g.collect(deferred)
+			g.fillDisk("slow")
+			_ = g.collect(want, "old of alice")
 		})
 	}
 }

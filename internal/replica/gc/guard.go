@@ -57,6 +57,7 @@ type GuardDeps struct {
 	// Completed counts this peer's completed GC runs. If it is nil, every run counts as completed.
 	Completed func() uint64
 	Now       func() time.Time // the clock that the cluster agrees on; nil means the local one
+	Saved     HorizonFile
 	Logger    *slog.Logger
 
 	// forAllPeers says that the caller frees space on every peer, so a pin that lacks space anywhere has stalled.
@@ -65,8 +66,8 @@ type GuardDeps struct {
 }
 
 // Guard keeps unpinned content while an incomplete pin may link to it (INV-LINKED). It maintains a
-// horizon: a log index such that no pending pin can depend on content unpinned at or before it. The
-// state is in memory only; without a horizon nothing is removed.
+// horizon: a log index such that no pending pin can depend on content unpinned at or before it. Without
+// a horizon nothing is removed. The state is in memory; only a full disk relies on the saved horizon.
 type Guard struct {
 	deps    GuardDeps
 	absence *absence
@@ -107,8 +108,10 @@ func (g *Guard) Run(ctx context.Context) error {
 		}
 	})
 	var lagging uint64 // an index that is at least lag old
+	var saved uint64
 	recent, sampled, nextIdlePoll := g.deps.Pinset.Applied(), time.Now(), time.Now()
 	for backoff.Sleep(ctx, refreshInterval) {
+		saved = g.saveHorizon(saved)
 		began, active := time.Now(), g.active()
 		due := began.Sub(sampled) >= lag
 		if due {
@@ -149,9 +152,12 @@ func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 		}
 		_, err = g.refresh(ctx, target)
 	}
-	var completed uint64
+	var completed, saved uint64
 	if g.deps.Completed != nil {
 		completed = g.deps.Completed()
+	}
+	if urgent {
+		saved = g.deps.Saved.read()
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -159,7 +165,7 @@ func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 		g.collected = g.allowed
 	}
 	if err == nil && urgent && g.incomplete.horizon == 0 && g.incomplete.seen > 0 && !g.incomplete.awaitsShards() {
-		g.incomplete.deriveHorizon()
+		g.incomplete.deriveHorizon(saved)
 	}
 	horizon := g.incomplete.horizon
 	switch {

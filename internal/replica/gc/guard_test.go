@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -37,7 +38,8 @@ func withGuard(t *testing.T, test func(*guarded)) {
 		g := &guarded{world: newWorld(t), statuses: map[string]api.PinInfoShort{}, state: api.PeerUp}
 		g.setFree(100 << 30)
 		g.guard = NewGuard(GuardDeps{Pinset: g.pinset, Tracker: &g.here, Cluster: g, Node: g.world, View: g.view, Members: g.members(),
-			Collecting: g.collecting.Load, Completed: g.completed.Load, self: self(), Logger: slog.New(slog.DiscardHandler)})
+			Collecting: g.collecting.Load, Completed: g.completed.Load, self: self(), Logger: slog.New(slog.DiscardHandler),
+			Saved: HorizonFile{FS: vfs.NewMem(), Path: "horizon"}})
 		g.unpins = g.guard
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
