@@ -62,8 +62,9 @@ func (c *Coordinator) Init(deps CoordinatorDeps) {
 	deps.self = deps.Self
 	c.deps = deps
 	if deps.External {
-		deps.Node, deps.Completed, deps.Saved = nil, nil, HorizonFile{}
+		deps.Node, deps.Completed = nil, nil
 		c.unpins = NewGuard(deps.GuardDeps)
+		c.unpins.deps.Saved.Path += "-unpins"
 	}
 	c.guard = NewGuard(deps.GuardDeps)
 	deps.Node, deps.Saved, deps.forAllPeers = nil, HorizonFile{}, true

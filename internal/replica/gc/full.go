@@ -69,6 +69,20 @@ func (g *Guard) rootless(ctx context.Context, pins []api.Pin, infos map[cid.Cid]
 	return absent
 }
 
+// yield keeps less for the pending pins, because the disk is full.
+func (g *Guard) yield() {
+	saved := g.deps.Saved.read()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	in := &g.incomplete
+	if in.horizon == 0 && in.seen > 0 && !in.awaitsShards() {
+		in.deriveHorizon(saved)
+	}
+	if in.horizon > 0 && in.horizon < in.target {
+		in.releaseOthers()
+	}
+}
+
 // releaseOthers stops keeping what was unpinned only in namespaces without a pending pin. A shard goes with its pin,
 // and stays if that is unknown.
 func (in *incomplete) releaseOthers() {

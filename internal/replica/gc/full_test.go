@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -178,6 +179,34 @@ func TestFullDiskWithASavedHorizon(t *testing.T) {
 			_ = g.collect(want, "old of alice")
 		})
 	}
+}
+
+// An external node that is full unpins the garbage of other customers, and may then run its GC. (INV-LINKED)
+func TestCustomerKeepsOnlyItsOwnGarbageOnAFullExternalNode(t *testing.T) {
+	withGuard(t, func(g *guarded) {
+		for _, namespace := range []string{"alice", "bob"} {
+			g.addNamespace(namespace)
+			g.acceptIn(namespace, "old of "+namespace, api.StatusPinned)
+		}
+		g.acceptIn("alice", "slow", api.StatusPinning)
+		g.unpinIn("alice", "old of alice")
+		g.unpinIn("bob", "old of bob")
+		deps := g.guard.deps
+		deps.Node = nil
+		unpins, runs := NewGuard(deps), NewGuard(deps)
+		for _, isFull := range []bool{false, true} {
+			if isFull {
+				g.fillDisk("slow")
+			}
+			needed, err := unpins.Needed(g.Context(), []cid.Cid{cidOf("old of alice").Cid, cidOf("old of bob").Cid})
+			if err != nil || !slices.Equal(needed, []bool{true, !isFull}) {
+				g.Errorf("full is %t: needed are %v (%v)", isFull, needed, err)
+			}
+			if proceed, err := runs.Await(g.Context()); proceed != isFull || err == nil {
+				g.Errorf("full is %t: the GC proceeds: %t (%v)", isFull, proceed, err)
+			}
+		}
+	})
 }
 
 // trimFeed writes until the change feed has dropped every earlier change.

@@ -145,37 +145,31 @@ func (g *Guard) active() bool {
 func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 	began := time.Now()
 	target, err := g.refresh(ctx, latest)
-	urgent := g.deps.Node != nil && g.short(ctx)
+	urgent := g.short(ctx)
 	for wait := 10 * time.Millisecond; err == nil && !g.reached(target) && time.Since(began) < g.patience(urgent); wait = min(2*wait, time.Second) {
 		if !backoff.Sleep(ctx, wait) {
 			return false, ctx.Err()
 		}
 		_, err = g.refresh(ctx, target)
 	}
-	var completed, saved uint64
+	if err == nil && urgent {
+		g.yield()
+	}
+	var completed uint64
 	if g.deps.Completed != nil {
 		completed = g.deps.Completed()
-	}
-	if urgent {
-		saved = g.deps.Saved.read()
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if completed > g.completed || g.deps.Completed == nil {
 		g.collected = g.allowed
 	}
-	if err == nil && urgent && g.incomplete.horizon == 0 && g.incomplete.seen > 0 && !g.incomplete.awaitsShards() {
-		g.incomplete.deriveHorizon(saved)
-	}
 	horizon := g.incomplete.horizon
 	switch {
 	case err != nil:
 	case horizon >= target:
 		proceed = true
-	case horizon > 0 && urgent:
-		g.incomplete.releaseOthers()
-		fallthrough
-	case horizon > g.collected && !g.incomplete.awaitsShards():
+	case horizon > 0 && urgent, horizon > g.collected && !g.incomplete.awaitsShards():
 		proceed, err = true, g.incomplete.explain("recently unpinned content was kept")
 	default:
 		err = g.incomplete.explain("nothing was removed")
@@ -237,6 +231,9 @@ func (g *Guard) Conditions() []api.Condition {
 func (g *Guard) Needed(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	if _, err := g.refresh(ctx, latest); err != nil {
 		return nil, err
+	}
+	if g.short(ctx) {
+		g.yield()
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
