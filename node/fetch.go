@@ -111,6 +111,7 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 	f := &fetch{node: n, open: o, walk: w, root: c, mode: pin.Mode, holders: holders, progress: progress, permit: more, capacity: capacity,
 		tokens: n.limiter.NewReservation(n.isBackground(pin)), blockSize: usualBlockSize, recent: n.now().Sub(pin.Timestamp) < receiverAge}
 	defer f.tokens.Close()
+	f.losses = o.store.Disks().Losses()
 	f.sharded = pin.Sharding.Complete() && n.config.Elsewhere != nil
 	f.visitStored = o.visitFor(ctx, pin)
 	f.gateways = n.gatewaysFor(ctx, o, pin).NewReader(pin.Namespace, pin.Mode.MaxDepth() < 0 && !capacity.estimating())
@@ -233,9 +234,12 @@ type fetch struct {
 	needOrigins func()        // ends the delay before the origins are dialled
 
 	download    *peerfetch.Download
-	prefetching bool       // missing holds the blocks that a downloader has listed, instead of the traversal's
-	prefetched  api.Amount // stored by Prefetch since the traversal last ran
-	reached     api.Amount // the totals when the traversal last resumed
+	prefetching bool            // missing holds the blocks that a downloader has listed, instead of the traversal's
+	ahead       bool            // Prefetch has stored blocks since the traversal last ran
+	prefetched  api.Amount      // those of them that count
+	uncounted   map[string]bool // by multihash: the missing blocks that the totals may include
+	losses      uint64          // Disks.Losses when the traversal began
+	reached     api.Amount      // the totals when the traversal last resumed
 
 	gateways    *peerfetch.GatewayReader
 	onGateway   cid.Cid // the block that a search has just found on a gateway, or cid.Undef

@@ -284,8 +284,7 @@ func (f *fetch) writeAndVisit(ctx context.Context, batch []blocks.Block) error {
 	f.node.counters.addFetched(wanted)
 	f.download.Stored(wanted, outside)
 	if f.prefetching {
-		f.prefetched.Blocks += uint64(len(wanted))
-		f.prefetched.Bytes += uint64(totalSize(wanted))
+		f.countPrefetched(wanted)
 		return nil
 	}
 	for _, b := range wanted {

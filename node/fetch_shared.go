@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -60,21 +61,34 @@ func (f *fetch) copyFromDownloader(ctx context.Context) error {
 // later, and alone decides whether the pin is complete (INV-PINNED).
 func (f *fetch) Prefetch(ctx context.Context, from peer.ID, listed []api.Cid, stop <-chan struct{}) error {
 	missing, seen := f.missing, map[string]bool{}
-	f.missing, f.prefetching = nil, true
-	defer func() { f.missing, f.prefetching = missing, false }()
+	f.missing, f.prefetching, f.uncounted = nil, true, map[string]bool{}
+	defer func() { f.missing, f.prefetching, f.uncounted = missing, false, nil }()
 	for _, c := range listed {
 		if !c.Defined() || seen[dag.Key(c.Cid)] {
 			continue
 		}
 		seen[dag.Key(c.Cid)] = true
-		if local, err := f.open.store.Has(ctx, blockrepo.Key(c.Cid)); err != nil {
-			return fmt.Errorf("look up block %s: %w", c, err)
-		} else if !local {
+		if _, err := f.open.store.GetSize(ctx, blockrepo.Key(c.Cid)); blockrepo.IsMissing(err) {
+			_, corrupt := errors.AsType[*blockrepo.CorruptError](err)
+			f.uncounted[dag.Key(c.Cid)] = corrupt || f.open.store.Disks().Losses() != f.losses
 			f.missing = append(f.missing, c.Cid)
+		} else if err != nil {
+			return fmt.Errorf("look up block %s: %w", c, err)
 		}
 	}
 	f.progress(f.totals()) // the fetch has not stalled, even if it had all of these blocks
 	return f.copyMissing(ctx, from, stop)
+}
+
+// countPrefetched adds the blocks that Prefetch has stored to the totals. One that replaces a corrupt or lost
+// block may be in them already, and a namespace is charged the highest total.
+func (f *fetch) countPrefetched(stored []blocks.Block) {
+	for _, b := range stored {
+		if f.ahead = true; !f.uncounted[dag.Key(b.Cid())] {
+			f.prefetched.Blocks++
+			f.prefetched.Bytes += uint64(len(b.RawData()))
+		}
+	}
 }
 
 // Finish implements peerfetch.Copier.
@@ -98,11 +112,11 @@ func (f *fetch) copyMissing(ctx context.Context, from peer.ID, stop <-chan struc
 
 // visitPrefetched lets the traversal catch up with Prefetch.
 func (f *fetch) visitPrefetched(ctx context.Context) error {
-	if f.prefetched.Blocks == 0 {
+	if !f.ahead {
 		return nil
 	}
 	f.reached.Blocks, f.reached.Bytes = f.totals()
-	f.prefetched = api.Amount{}
+	f.prefetched, f.ahead = api.Amount{}, false
 	err := f.recheck(ctx)
 	if _, size := f.walk.Progress(); err == nil && size > f.sizeLimit { // Prefetch has not counted the blocks that were local
 		_, err = f.requestQuota(ctx)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // Content that only the receiving member has is found without a search, which would wait for seconds.
@@ -50,6 +51,7 @@ type scriptedDownloader struct {
 	source *Node
 	root   cid.Cid
 	order  []api.Cid
+	last   cid.Cid // a block that it never lists, and lends in the final stage
 	final  api.FetchStage
 	listed atomic.Uint64
 }
@@ -68,6 +70,9 @@ func (d *scriptedDownloader) state(_ context.Context, _ peer.ID, query api.Fetch
 func (d *scriptedDownloader) lend(ctx context.Context, of peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 	lend, _ := lending(d.source, -1)
 	return lend(ctx, of, slices.DeleteFunc(slices.Clone(wanted), func(c cid.Cid) bool {
+		if c == d.last {
+			return d.listed.Load() < uint64(len(d.order))
+		}
 		return c != d.root && !slices.Contains(d.order[:d.listed.Load()], api.NewCid(c))
 	}))
 }
@@ -117,6 +122,65 @@ func TestFetchCopiesFromDownloader(t *testing.T) {
 				t.Errorf("the progress was %v, want it to rise to %d", totals, c.blocks)
 			}
 			if missing, err := sink.Check(t.Context(), dataPin(root), 0, nil); err != nil || missing.Defined() != (c.code != "") {
+				t.Errorf("missing %s, %v", missing, err)
+			}
+		})
+	}
+}
+
+// A block that is counted, becomes unreadable and is then copied from a downloader counts once. (INV-USAGE)
+func TestFetchCountsReplacedBlockOnce(t *testing.T) {
+	t.Parallel()
+	source, data := start(t, testConfig(t)), random(t, 6<<15+100)
+	root := add(t, source, data, "pin=false&chunker=size-32768")
+	var leaves []api.Cid
+	for leaf := range slices.Chunk(data, 1<<15) {
+		leaves = append(leaves, api.NewCid(rawBlock(t, leaf).Cid()))
+	}
+	const size = 197062
+	key := blockrepo.Key(leaves[0].Cid)
+	rot := func(o *openNode) { _ = o.corrupt.Add(t.Context(), key, "rot") } // it always returns an error
+	lose := func(o *openNode) {
+		if err := o.store.Delete(t.Context(), key); err != nil {
+			t.Error(err)
+		}
+		o.store.Disks().NoteLostBlocks()
+	}
+	for name, c := range map[string]struct {
+		spoil   func(*openNode)
+		local   bool // the traversal counts the block, instead of Prefetch
+		maxSize api.Bytes
+	}{
+		"visited":     {spoil: rot, local: true},
+		"copied":      {spoil: rot},
+		"lost":        {spoil: lose, local: true},
+		"at max-size": {spoil: rot, local: true, maxSize: size},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			order := slices.Concat(leaves[:2], leaves[:6])
+			config, d := testConfig(t), &scriptedDownloader{source: source, root: root, order: order, last: leaves[6].Cid, final: api.FetchComplete}
+			var sink *Node
+			config.Lend = d.lend
+			config.FetchStateOf = func(ctx context.Context, of peer.ID, query api.FetchQuery) (api.FetchState, error) {
+				if query.Limit > 0 && d.listed.Load() == 2 {
+					c.spoil(sink.ops.current())
+				}
+				return d.state(ctx, of, query)
+			}
+			sink = start(t, config)
+			sink.Peer([]peer.AddrInfo{{ID: source.ID()}})
+			if c.local {
+				add(t, sink, data[:1<<15], "pin=false")
+			}
+			pin, highest := dataPin(root), uint64(0)
+			pin.MaxSize = c.maxSize
+			err := sink.Fetch(testContext(t), pin, []peer.AddrInfo{{ID: source.ID()}, {ID: "origin"}},
+				func(_, bytes uint64) { highest = max(highest, bytes) }, nil)
+			if err != nil || highest != size {
+				t.Errorf("%d bytes, %v; want %d", highest, err, size)
+			}
+			if missing, err := sink.Check(t.Context(), pin, 0, nil); err != nil || missing.Defined() {
 				t.Errorf("missing %s, %v", missing, err)
 			}
 		})
