@@ -152,7 +152,7 @@ var layers = []layer{
 	{pkg: "internal/replica/drainwarning", why: whyFeature},
 	{pkg: "internal/observe/eventfeed", why: whyFeature},
 	{pkg: "internal/apps/follow", may: []string{"internal/content/site", "internal/replica/replace", "internal/replica/watch", "internal/pinset/managed", "internal/pinset/records", "node/ipnsrecord"}, why: whyFeature},
-	{pkg: "internal/replica/gc", may: []string{"node/contract", "internal/content/reuse"}, why: whyFeature},
+	{pkg: "internal/replica/gc", may: []string{"node/contract", "internal/content/reuse", "internal/storage/atomicfile"}, why: whyFeature},
 	{pkg: "internal/apps/mirror", may: []string{"internal/pinset/managed", "internal/pinset/records", "internal/apps/follow", "internal/apps/pinindex", "internal/replica/replace", "internal/replica/watch", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/apps/naming", may: []string{"state", "internal/content", "internal/http/httpx/route", "internal/parse/ipnskey", "internal/pinset/managed", "internal/pinset/records", "internal/replica/watch", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/content/names", why: whyFeature},
