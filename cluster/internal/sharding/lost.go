@@ -164,7 +164,11 @@ func (l *Leader) lossOf(ctx context.Context, layout api.Sharding) (worst loss, e
 
 func lossOfShard(shard copies.Summary) loss {
 	failed := func(h copies.Holder) bool { return h.State() == copies.Failed && lacksBlocks(h) }
+	searched := shard.Any(lacksBlocks)
 	mayComplete := func(h copies.Holder) bool {
+		if h.State() == copies.Releasing { // it fetches nothing, and a search would have found its copy
+			return !searched
+		}
 		return h.State() != copies.Unreachable && !lacksBlocks(h) && h.Reason != api.ReasonUnanswered
 	}
 	switch {
