@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ipfs/go-cid"
-
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
@@ -18,7 +16,7 @@ const (
 	restoredPoll = 10 * time.Second
 	// unlistedRetry replaces it after errUnlisted.
 	unlistedRetry = time.Second
-	// maxAwaitedPins limits openNode.awaited.
+	// maxAwaitedPins limits the list of pins that GC waits for.
 	maxAwaitedPins = 10_000
 )
 
@@ -32,7 +30,6 @@ var errUnlisted = errors.New("it must list the pins first")
 // caller holds gc.running.
 func (n *Node) releaseGC(ctx context.Context, o *openNode) error {
 	if disks := o.store.Disks(); disks.Unreported() {
-		o.awaited = nil
 		if err := n.recovery.ReportOlder(disks); err != nil {
 			return err
 		}
@@ -75,23 +72,21 @@ func (n *Node) checkRestored(ctx context.Context, o *openNode, before time.Time)
 		list = n.config.Wanted()
 	}
 	var failed error
-	var first api.Cid
 	var listed bool
-	missing := map[cid.Cid]bool{}
+	var missing []api.Cid
+	awaited := n.recovery.Awaited()
 	err := list(ctx, func(pin api.Pin) bool {
 		listed = true
 		later := pin.Timestamp.After(before)
 		if before.IsZero() {
-			later = o.awaited != nil && !o.awaited[pin.Cid.Cid]
+			later = awaited != nil && !awaited[pin.Cid.Cid]
 		}
 		if later || pin.Timestamp.IsZero() { // without a time, it is an unpinned version
 			return true
 		}
 		var kept bool
 		if _, kept, failed = o.pinState(ctx, pin.Cid.Cid); !kept {
-			if missing[pin.Cid.Cid] = true; len(missing) == 1 {
-				first = pin.Cid
-			}
+			missing = append(missing, pin.Cid)
 		}
 		return failed == nil && len(missing) <= maxAwaitedPins
 	})
@@ -100,11 +95,11 @@ func (n *Node) checkRestored(ctx context.Context, o *openNode, before time.Time)
 	} else if err != nil || failed != nil {
 		return fmt.Errorf("it must check the pins first: %w", cmp.Or(err, failed))
 	}
-	if before.IsZero() && o.awaited == nil && len(missing) <= maxAwaitedPins {
-		o.awaited = missing
+	if len(missing) == 0 {
+		return nil
 	}
-	if len(missing) > 0 {
-		return fmt.Errorf("it waits until %s is pinned on this peer again, or unpinned", first)
+	if before.IsZero() && awaited == nil && len(missing) <= maxAwaitedPins {
+		n.recovery.Await(missing)
 	}
-	return nil
+	return fmt.Errorf("it waits until %s is pinned on this peer again, or unpinned", missing[0])
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -29,11 +30,10 @@ func (a *allocatedPins) fail(err error) {
 	a.err = err
 }
 
-// keep removes all but the first pins.
-func (a *allocatedPins) keep(first int) {
+func (a *allocatedPins) remove(c cid.Cid) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.pins = a.pins[:first]
+	a.pins = slices.DeleteFunc(a.pins, func(pin api.Pin) bool { return pin.Cid.Cid == c })
 }
 
 func (a *allocatedPins) add(c cid.Cid) api.Pin {
@@ -123,7 +123,7 @@ func TestGCWithUnmountedDatabase(t *testing.T) {
 
 // After the database has gone back, GC waits for a confirmed pinset and the missing pins, or for the operator.
 func TestGCWithOlderDatabase(t *testing.T) {
-	for _, end := range []string{"pinned", "unpinned", "operator"} {
+	for _, end := range []string{"pinned", "unpinned", "restarted", "operator"} {
 		t.Run(end, func(t *testing.T) {
 			ctx, c, pinset := testContext(t), testConfig(t), new(allocatedPins)
 			if c.Cluster.Allocated = pinset.list; end == "pinned" {
@@ -143,29 +143,34 @@ func TestGCWithOlderDatabase(t *testing.T) {
 			if err := errors.Join(os.RemoveAll(database), os.CopyFS(database, os.DirFS(older))); err != nil {
 				t.Fatal(err)
 			}
-			if n = start(t, c); n.ops.open.repoID == id {
+			if n, stop = startStoppable(t, c); n.ops.open.repoID == id {
 				t.Error("the repository has the same ID")
 			}
 			pinset.fail(errors.New("no leader"))
 			expectGCWaits(t, n, "no leader")
 			pinset.fail(nil)
 			expectGCWaits(t, n, root.Cid().String())
+			absent := pinset.add(rawBlock(t, []byte("a later pin of absent content")).Cid())
+			if end == "restarted" {
+				stop()
+				n = start(t, c)
+				expectGCWaits(t, n, root.Cid().String())
+			}
 			var err error
 			switch end {
 			case "pinned":
-				err = errors.Join(n.PutBlocks(ctx, []blocks.Block{root}), n.Pin(ctx, pinset.pins[1:]))
+				err = errors.Join(n.PutBlocks(ctx, []blocks.Block{root}), n.Pin(ctx, pinset.pins[1:2]))
 			case "operator":
 				err = os.RemoveAll(asideDir(t, c.Dir))
 				fallthrough
 			default:
-				pinset.keep(1)
+				pinset.remove(root.Cid())
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
-			pinset.add(rawBlock(t, []byte("a later pin of absent content")).Cid())
 			expectGCRuns(t, n)
-			pinset.keep(len(pinset.pins) - 1)
+			pinset.remove(absent.Cid.Cid)
 			pinset.expectComplete(t, n)
 		})
 	}

@@ -108,8 +108,7 @@ type openNode struct {
 	marker          cid.Cid // block that holds the repository ID (see openRepoID); may be undefined
 	dir             *repoDir
 	leaves          leafCache
-	needsCompaction atomic.Bool      // the space of removed blocks may not have been reclaimed yet
-	awaited         map[cid.Cid]bool // see checkRestored; guarded by gcScheduler.running
+	needsCompaction atomic.Bool // the space of removed blocks may not have been reclaimed yet
 	rpc             http.Handler
 	gateway         http.Handler
 	webui           http.Handler

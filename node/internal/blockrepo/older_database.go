@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
@@ -49,6 +51,37 @@ func (r *Recovery) ReportOlder(disks *Disks) error {
 // AnyOlder reports whether GC waits because of ReportOlder.
 func (r *Recovery) AnyOlder() bool {
 	return slices.ContainsFunc(r.current(), func(one report) bool { return one.Older })
+}
+
+// Await limits the pins that GC waits for after ReportOlder to the given ones, also after a restart.
+func (r *Recovery) Await(pins []api.Cid) {
+	for _, one := range r.current() {
+		if !one.Older {
+			continue
+		}
+		one.Awaited = pins
+		if err := one.write(r.fs); err != nil { // the disk may be full; a restart then only waits for more
+			r.logger.Warn("cannot save the list of pins that GC waits for", "err", err)
+		}
+		r.replace(one)
+	}
+}
+
+// Awaited returns the pins of Await, or nil if the database has gone back since, so that any pin may be missing.
+func (r *Recovery) Awaited() map[cid.Cid]bool {
+	pins := map[cid.Cid]bool{}
+	for _, one := range r.current() {
+		if one.Older && len(one.Awaited) == 0 {
+			return nil
+		}
+		for _, c := range one.Awaited {
+			pins[c.Cid] = true
+		}
+	}
+	if len(pins) == 0 {
+		return nil
+	}
+	return pins
 }
 
 // releaseOlder is ReleaseGC for a report of ReportOlder. It deletes the report, which has no files to keep.

@@ -180,10 +180,15 @@ func (r *Recovery) update(changed report) error {
 	if err := changed.write(r.fs); err != nil {
 		return fmt.Errorf("write the report of the database's rebuild: %w", err)
 	}
+	r.replace(changed)
+	return nil
+}
+
+// replace changes a report in memory.
+func (r *Recovery) replace(changed report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.reports[slices.IndexFunc(r.reports, func(one report) bool { return one.dir == changed.dir })] = changed
-	return nil
 }
 
 // ReleaseGC returns nil if GC may run. After a rebuild, blocks can look like garbage because their pin
