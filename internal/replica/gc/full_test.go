@@ -181,6 +181,32 @@ func TestFullDiskWithASavedHorizon(t *testing.T) {
 	}
 }
 
+// An import adds a pin before its shards, whose blocks may have been unpinned at any time. (INV-LINKED)
+func TestFullDiskDerivesNoHorizonDuringAnImport(t *testing.T) {
+	for name, saved := range map[string]bool{"from the change feed": false, "from the saved file": true} {
+		t.Run(name, func(t *testing.T) {
+			withGuard(t, func(g *guarded) {
+				if g.accept("old", api.StatusPinned); saved {
+					g.trimFeed()
+					time.Sleep(3 * lag)
+				}
+				g.accept("slow", api.StatusPinning)
+				g.accept("imported", api.StatusPinning)
+				pin, _, _ := g.pinset.Get(cidOf("imported").Cid)
+				to := &api.Sharding{State: api.ShardsBuilding, Layout: "imported", ShardSize: api.MinShardSize, Shards: 1, Blocks: 2, Bytes: 3}
+				g.apply(state.PinCommand{At: time.Now(), Expect: pin.Revision, Pin: pin, Sharding: &state.ShardingChange{To: to}}.Encode())
+				g.unpin("old")
+				g.guard = NewGuard(g.guard.deps)
+				g.unpins = g.guard
+				g.fillDisk("slow", "imported")
+				_ = g.collect(deferred)
+				g.set("imported", api.PinInfoShort{Status: api.StatusPinned})
+				_ = g.collect(partial, "old")
+			})
+		})
+	}
+}
+
 // An external node that is full unpins the garbage of other customers, and may then run its GC. (INV-LINKED)
 func TestCustomerKeepsOnlyItsOwnGarbageOnAFullExternalNode(t *testing.T) {
 	withGuard(t, func(g *guarded) {
