@@ -35,6 +35,7 @@ type term struct {
 	leases   leaseList
 
 	status  atomic.Value // the api.TrackerStatus of every copy
+	lost    api.Cid      // a pin that has no copy, whatever status says
 	queries atomic.Int64
 	reads   int
 }
@@ -140,7 +141,13 @@ func (m *term) StatusOf(_ context.Context, pins []api.Pin, _ api.StatusQuery) (i
 	m.queries.Add(1)
 	for _, pin := range pins {
 		info := pin.GlobalInfo()
-		info.PeerMap[m.holder.String()] = api.PinInfoShort{Status: m.status.Load().(api.TrackerStatus)}
+		status := api.PinInfoShort{Status: m.status.Load().(api.TrackerStatus)}
+		if pin.Cid == m.lost {
+			status.Status = api.StatusPinError
+		}
+		for _, holder := range pin.Allocations {
+			info.PeerMap[holder.String()] = status
+		}
 		infos = append(infos, info)
 	}
 	return infos
