@@ -101,3 +101,31 @@ func TestExplainHolderThatIsDown(t *testing.T) {
 		t.Errorf("the removed holder: %+v", explanation.Peers)
 	}
 }
+
+// Explain promises no move from a full holder to a peer that has declined the pin.
+func TestExplainPeerThatDeclined(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFetchWorld(t, 2, 0, nil)
+		f.have(1, factors(1, 1), 1)
+		err := f.cluster.Decline(t.Context(), api.DeclineRequest{Cid: testCid(1), Peer: testPeer(1), Reason: "full", Bytes: 1000})
+		if err != nil || !f.get(testCid(1)).AllocatedTo(testPeer(0)) {
+			t.Fatalf("the pin did not move: %v", err)
+		}
+		f.tracker.statusOf = func(api.Cid) (api.PinInfoShort, bool) {
+			return api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace}, true
+		}
+		expect := func(summary, why string, chosen bool) {
+			t.Helper()
+			e, err := f.cluster.Explain(t.Context(), testCid(1))
+			if err != nil || len(e.Peers) != 2 {
+				t.Fatalf("%+v, %v", e, err)
+			}
+			if p := e.Peers[1]; !strings.Contains(e.Summary, summary) || p.Peer != testPeer(1) || p.Chosen != chosen || !strings.Contains(p.Why, why) {
+				t.Errorf("the summary is %q, and %s is %q; want %q and %q", e.Summary, p.PeerName, p.Why, summary, why)
+			}
+		}
+		expect("no other peer can take its replica", "it has declined the pin", false)
+		time.Sleep(time.Hour)
+		expect("the leader will move it", "chosen", true)
+	})
+}
