@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -117,6 +119,38 @@ func TestGCWithUnknownCodec(t *testing.T) {
 				t.Errorf("wanted %v: %v", wanted, err)
 			}
 		}
+	}
+}
+
+// No peer repairs the node's own pins, so the error of GC says how to find the pin, and its removal helps.
+func TestGCNamesTheRemedyForADamagedOwnPin(t *testing.T) {
+	for _, damage := range []string{"corrupt", "lost"} {
+		t.Run(damage, func(t *testing.T) {
+			withGCRig(t, func(r *gcRig) {
+				r.start()
+				ctx, leaf := r.Context(), rawBlock(r.T, []byte("leaf"))
+				inner := protobufBlock(r.T, slices.Repeat([]cid.Cid{leaf.Cid()}, 2000)...) // large enough for a pack
+				top := protobufBlock(r.T, inner.Cid())
+				r.must(r.node.PutBlocks(ctx, []blocks.Block{leaf, inner, top}))
+				r.must(r.node.ops.open.core.Pinning.PinWithMode(ctx, top.Cid(), pinner.Recursive, "mine"))
+				r.stop()
+				r.stop = func() {}
+				if pack, _ := onlyPack(r.T, r.config.Dir); damage == "lost" {
+					r.must(os.Remove(pack))
+				} else {
+					flip(r.T, r.config.Dir, "car", inner.RawData())
+				}
+				r.start()
+				err := r.node.GC(ctx, nil)
+				for _, part := range []string{inner.Cid().String(), "add the content again or remove its pin", "'cluster-ctl ipfs pins'"} {
+					if err == nil || !strings.Contains(err.Error(), part) {
+						r.Errorf("no %q in %v", part, err)
+					}
+				}
+				r.must(r.node.ops.open.core.Pinning.Unpin(ctx, top.Cid(), true))
+				r.must(r.node.GC(ctx, nil))
+			})
+		})
 	}
 }
 
