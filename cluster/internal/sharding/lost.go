@@ -164,7 +164,7 @@ func (l *Leader) lossOf(ctx context.Context, layout api.Sharding) (worst loss, e
 
 func lossOfShard(shard copies.Summary) loss {
 	failed := func(h copies.Holder) bool { return h.State() == copies.Failed && lacksBlocks(h) }
-	searched := shard.Any(lacksBlocks)
+	searched := shard.Any(func(h copies.Holder) bool { return h.AttemptCount > 0 && lacksBlocks(h) })
 	mayComplete := func(h copies.Holder) bool {
 		if h.State() == copies.Releasing { // it fetches nothing, and a search would have found its copy
 			return !searched

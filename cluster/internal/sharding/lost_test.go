@@ -14,13 +14,15 @@ import (
 func TestLossOfShardWithAFormerHolder(t *testing.T) {
 	former := api.PinInfoShort{Status: api.StatusUnpinQueued}
 	silent, fetching := api.PinInfoShort{Status: api.StatusClusterError}, api.PinInfoShort{Status: api.StatusPinning}
-	failed := api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonNoProviders}
-	retrying := api.PinInfoShort{Status: api.StatusPinning, Reason: api.ReasonNoProviders}
+	failed := api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonNoProviders, AttemptCount: 1}
+	retrying := api.PinInfoShort{Status: api.StatusPinning, Reason: api.ReasonNoProviders, AttemptCount: 1}
+	queued := api.PinInfoShort{Status: api.StatusPinQueued, Reason: api.ReasonIncomplete} // its disk has lost blocks
 	for name, test := range map[string]struct {
 		reports []api.PinInfoShort // a holder that was removed has none
 		want    loss
 	}{
 		"nobody has searched":         {[]api.PinInfoShort{former, silent, silent}, noLoss},
+		"a repair is queued":          {[]api.PinInfoShort{former, queued}, noLoss},
 		"one holder may still find":   {[]api.PinInfoShort{former, failed, fetching}, noLoss},
 		"the other holder is removed": {[]api.PinInfoShort{former, failed}, outOfReach},
 		"the other holder is silent":  {[]api.PinInfoShort{former, retrying, silent}, outOfReach},
