@@ -31,6 +31,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/drainwarning"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/gc"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskformat"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
 	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
@@ -448,7 +449,7 @@ func (d *Daemon) initGC() {
 			Completed:  d.completedGCs,
 			Now:        d.now,
 			Members:    d.reusePeers(),
-			Saved:      gc.HorizonFile{FS: d.seams.FS, Path: filepath.Join(d.opts.Dir, "tracker", "gc-horizon")},
+			Saved:      gc.HorizonFile{FS: d.seams.FS, Path: filepath.Join(d.opts.Dir, datadir.HorizonFile)},
 			Logger:     d.loggerFor("gc"),
 		},
 		Self:        d.ID(),

@@ -71,7 +71,10 @@ func (g *Guard) rootless(ctx context.Context, pins []api.Pin, infos map[cid.Cid]
 
 // yield keeps less for the pending pins, because the disk is full.
 func (g *Guard) yield() {
-	saved := g.deps.Saved.read()
+	var saved uint64
+	if g.horizon() == 0 {
+		saved = g.deps.Saved.read()
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	in := &g.incomplete

@@ -25,6 +25,7 @@ const (
 	ReplacingFile  = "replacing.json"
 	ReserveFile    = "reserve" // holds no data; keeps disk space free for when the disk fills up
 	AlertsFile     = "alerts.json"
+	HorizonFile    = "tracker/gc-horizon" // GC's horizons are in the files whose paths begin with it
 	formatFile     = "format"
 	lockFile       = "lock"
 	exitFile       = "ended.json"

@@ -51,6 +51,9 @@ func Renew(dir string) (Identity, error) {
 	if len(old) == 0 {
 		return LoadIdentity(dir)
 	}
+	if err := removeHorizons(dir); err != nil {
+		return Identity{}, fmt.Errorf("remove GC's saved horizon: %w", err)
+	}
 	identity, err := NewIdentity()
 	if err != nil {
 		return Identity{}, err
@@ -68,6 +71,21 @@ func Renew(dir string) (Identity, error) {
 		}
 	}
 	return identity, errors.Join(atomicfile.SyncDir(vfs.Default, former), atomicfile.SyncDir(vfs.Default, dir))
+}
+
+// removeHorizons removes the log indexes that GC has saved. After 'cluster-service recover' the cluster reuses them.
+func removeHorizons(dir string) error {
+	parent, prefix := filepath.Split(filepath.Join(dir, HorizonFile))
+	entries, err := os.ReadDir(parent)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), prefix) {
+			err = errors.Join(err, os.Remove(filepath.Join(parent, entry.Name())))
+		}
+	}
+	return errors.Join(err, atomicfile.SyncDir(vfs.Default, parent))
 }
 
 // prepareArchive creates an archive directory, or reuses an unfinished one, and copies the

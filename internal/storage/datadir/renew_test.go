@@ -18,11 +18,17 @@ func TestRenew(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	for _, name := range []string{HorizonFile, HorizonFile + "-unpins"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("1000\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
 	second, err := Renew(dir)
 	if err != nil || second.ID == first.Identity.ID {
 		t.Fatalf("%s became %s, %v", first.Identity.ID, second.ID, err)
 	}
-	for name, want := range map[string]bool{"raft": false, "state": false, "tracker/inside": true, "ipfs/inside": true, "former/raft/inside": true, "former/state/inside": true, "former/" + identityFile: true, clusterFile: true} {
+	for name, want := range map[string]bool{"raft": false, "state": false, HorizonFile: false, HorizonFile + "-unpins": false,
+		"tracker/inside": true, "ipfs/inside": true, "former/raft/inside": true, "former/state/inside": true, "former/" + identityFile: true, clusterFile: true} {
 		if _, err := os.Stat(filepath.Join(dir, name)); (err == nil) != want {
 			t.Errorf("%s: %v", name, err)
 		}
