@@ -76,7 +76,7 @@ func (n *Node) fetchPin(ctx context.Context, pin api.Pin, was *api.Amount, holde
 	for {
 		losses := n.diskLosses()
 		switch err := n.fetchOnce(ctx, pin, was, holders, progress, more, capacity); {
-		case errors.Is(err, errMayNotFit):
+		case errors.Is(err, errMayNotFit), errors.Is(err, errTotalsStale):
 		case err == nil && capacity.estimating():
 			capacity.passed = true
 		case err != nil || n.diskLosses() == losses:

@@ -57,6 +57,9 @@ func (f *fetch) copyFromDownloader(ctx context.Context) error {
 	return f.visitPrefetched(ctx)
 }
 
+// errTotalsStale makes a fetch start again, because its totals may include blocks that a disk has lost.
+var errTotalsStale = errors.New("blocks were lost during the fetch")
+
 // Prefetch implements peerfetch.Copier. The traversal rests meanwhile. It finds the blocks in the store
 // later, and alone decides whether the pin is complete (INV-PINNED).
 func (f *fetch) Prefetch(ctx context.Context, from peer.ID, listed []api.Cid, stop <-chan struct{}) error {
@@ -69,18 +72,20 @@ func (f *fetch) Prefetch(ctx context.Context, from peer.ID, listed []api.Cid, st
 		}
 		seen[dag.Key(c.Cid)] = true
 		if _, err := f.open.store.GetSize(ctx, blockrepo.Key(c.Cid)); blockrepo.IsMissing(err) {
-			_, corrupt := errors.AsType[*blockrepo.CorruptError](err)
-			f.uncounted[dag.Key(c.Cid)] = corrupt || f.open.store.Disks().Losses() != f.losses
+			_, f.uncounted[dag.Key(c.Cid)] = errors.AsType[*blockrepo.CorruptError](err)
 			f.missing = append(f.missing, c.Cid)
 		} else if err != nil {
 			return fmt.Errorf("look up block %s: %w", c, err)
 		}
 	}
+	if f.open.store.Disks().Losses() != f.losses {
+		return errTotalsStale
+	}
 	f.progress(f.totals()) // the fetch has not stalled, even if it had all of these blocks
 	return f.copyMissing(ctx, from, stop)
 }
 
-// countPrefetched adds the blocks that Prefetch has stored to the totals. One that replaces a corrupt or lost
+// countPrefetched adds the blocks that Prefetch has stored to the totals. One that replaces a corrupt
 // block may be in them already, and a namespace is charged the highest total.
 func (f *fetch) countPrefetched(stored []blocks.Block) {
 	for _, b := range stored {
