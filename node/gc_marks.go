@@ -155,7 +155,7 @@ func (m *gcMarks) explain(ctx context.Context, err error) error {
 	if errors.As(err, &missing) {
 		err = errors.Join(err, m.open.corrupt.RecordMissing(ctx, blockrepo.Key(missing.Cid)))
 	}
-	if _, corrupt := errors.AsType[*blockrepo.CorruptError](err); corrupt {
+	if _, corrupt := errors.AsType[*blockrepo.CorruptError](err); corrupt || missing != nil {
 		err = fmt.Errorf("%w; if no peer has it, add the content again or remove its pin, which 'cluster-ctl status --filter pin_error' "+
 			"or, for the node's own pins, 'cluster-ctl ipfs pins' lists", err)
 	}
