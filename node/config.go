@@ -278,11 +278,11 @@ func (c Config) withDetachableCallbacks() (out Config, release func()) {
 		}
 	}
 	if c.Cluster.Allocated != nil {
-		c.Cluster.Allocated = func(ctx context.Context, visit func(api.Pin) bool) error {
+		c.Cluster.Allocated = func(ctx context.Context, visit func(api.Pin) bool) (uint64, error) {
 			if config := target.Load(); config != nil {
 				return config.Cluster.Allocated(ctx, visit)
 			}
-			return errClosing
+			return 0, errClosing
 		}
 	}
 	c.AfterGC = func() {

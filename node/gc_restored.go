@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 const (
@@ -29,20 +30,28 @@ var errUnlisted = errors.New("it must list the pins first")
 // releaseGC returns nil if the database is not known to have lost anything that a pin still needs. The
 // caller holds gc.running.
 func (n *Node) releaseGC(ctx context.Context, o *openNode) error {
-	if disks := o.store.Disks(); disks.Unreported() {
-		if err := n.recovery.ReportOlder(disks); err != nil {
-			return err
-		}
+	if err := n.recovery.ReportOlder(o.store.Disks()); err != nil {
+		return err
 	}
 	return n.recovery.ReleaseGC(n.now(), func(before time.Time) error { return n.checkRestored(ctx, o, before) })
 }
 
+// listRestored makes the first listing after the database has gone back. Unlike releaseGC it does not end the wait,
+// because a peer that has just started may not know yet that its pinset differs from the cluster's.
+func (n *Node) listRestored(ctx context.Context, o *openNode) error {
+	if err := n.recovery.ReportOlder(o.store.Disks()); err != nil || !n.recovery.AnyOlder() || n.recovery.Listing() != nil {
+		return err
+	}
+	return n.checkRestored(ctx, o, time.Time{})
+}
+
 // awaitRestored ends the alert about an older database once the pins are back, even if no GC is due. It
-// runs until ctx ends, and checks for at most a tenth of the time. The first check does not wait, because GC also
+// runs until ctx ends, and checks for at most a tenth of the time. The first listing does not wait, because GC also
 // waits for the pins that are accepted before it, and their content may not exist.
 func (n *Node) awaitRestored(ctx context.Context, o *openNode) {
-	for pause := time.Duration(0); backoff.Sleep(ctx, pause); {
+	for pause, check := time.Duration(0), n.listRestored; backoff.Sleep(ctx, pause); {
 		if pause = restoredPoll; !o.store.Disks().Unreported() && !n.recovery.AnyOlder() {
+			check = n.releaseGC
 			continue
 		}
 		select {
@@ -51,37 +60,58 @@ func (n *Node) awaitRestored(ctx context.Context, o *openNode) {
 			continue
 		}
 		begun := time.Now()
-		err := n.releaseGC(ctx, o)
+		err := check(ctx, o)
 		if err != nil {
 			n.logger.Debug("GC still waits", "err", err)
 		}
 		<-n.gc.running
-		if pause = max(restoredPoll, 10*time.Since(begun)); errors.Is(err, errUnlisted) {
+		if errors.Is(err, errUnlisted) {
 			pause = unlistedRetry
+		} else {
+			pause, check = max(restoredPoll, 10*time.Since(begun)), n.releaseGC
 		}
 	}
 }
 
+// listAllocated is nodeseam.Cluster.Allocated, also for a node without a cluster.
+func (n *Node) listAllocated(ctx context.Context, visit func(api.Pin) bool) (index uint64, _ error) {
+	switch {
+	case n.config.Cluster.Allocated != nil:
+		return n.config.Cluster.Allocated(ctx, visit)
+	case n.config.Wanted != nil:
+		return 0, n.config.Wanted()(ctx, visit)
+	}
+	return 0, nil
+}
+
+// laterThan returns whether a pin came after a listing, which may be nil. One that has not changed since never did,
+// because the listing may be that of a pinset that differed from the cluster's.
+func laterThan(listing *blockrepo.Listing) func(api.Pin) bool {
+	if listing == nil {
+		return func(api.Pin) bool { return false }
+	}
+	missing := map[api.Cid]bool{}
+	for _, c := range listing.Missing {
+		missing[c] = true
+	}
+	return func(pin api.Pin) bool {
+		return !missing[pin.Cid] && (listing.Index == 0 || pin.Revision > listing.Index)
+	}
+}
+
 // checkRestored returns nil if the node has pinned every pin of this peer that was made before the given time.
-// If that is zero, no clock decides: all pins count until a complete listing finds few missing, and then only those.
+// If that is zero, no clock decides: all pins count until a complete listing finds few missing, and then no later ones.
 func (n *Node) checkRestored(ctx context.Context, o *openNode, before time.Time) error {
-	list := n.config.Cluster.Allocated
-	if list == nil && n.config.Wanted == nil {
-		return nil
-	} else if list == nil {
-		list = n.config.Wanted()
+	listing := n.recovery.Listing()
+	later := func(pin api.Pin) bool { return pin.Timestamp.After(before) }
+	if before.IsZero() {
+		later = laterThan(listing)
 	}
 	var failed error
 	var listed bool
 	var missing []api.Cid
-	awaited := n.recovery.Awaited()
-	err := list(ctx, func(pin api.Pin) bool {
-		listed = true
-		later := pin.Timestamp.After(before)
-		if before.IsZero() {
-			later = awaited != nil && !awaited[pin.Cid.Cid]
-		}
-		if later || pin.Timestamp.IsZero() { // without a time, it is an unpinned version
+	index, err := n.listAllocated(ctx, func(pin api.Pin) bool {
+		if listed = true; later(pin) || pin.Timestamp.IsZero() { // without a time, it is an unpinned version
 			return true
 		}
 		var kept bool
@@ -95,11 +125,11 @@ func (n *Node) checkRestored(ctx context.Context, o *openNode, before time.Time)
 	} else if err != nil || failed != nil {
 		return fmt.Errorf("it must check the pins first: %w", cmp.Or(err, failed))
 	}
-	if len(missing) == 0 {
-		return nil
+	if before.IsZero() && listing == nil && len(missing) <= maxAwaitedPins {
+		n.recovery.SetListing(&blockrepo.Listing{Index: index, Missing: missing})
 	}
-	if before.IsZero() && awaited == nil && len(missing) <= maxAwaitedPins {
-		n.recovery.Await(missing)
+	if len(missing) > 0 {
+		return fmt.Errorf("it waits until %s is pinned on this peer again, or unpinned", missing[0])
 	}
-	return fmt.Errorf("it waits until %s is pinned on this peer again, or unpinned", missing[0])
+	return nil
 }

@@ -22,6 +22,9 @@ type allocatedPins struct {
 	mu   sync.Mutex // the node lists the pins as soon as it has started
 	pins []api.Pin
 	err  error
+
+	index  uint64
+	hidden cid.Cid // a diverged pinset lacks this pin
 }
 
 func (a *allocatedPins) fail(err error) {
@@ -41,19 +44,21 @@ func (a *allocatedPins) add(c cid.Cid) api.Pin {
 	pin.Timestamp = time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC) // the peer's clock is behind
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.index++
+	pin.Revision = a.index
 	a.pins = append(a.pins, pin)
 	return pin
 }
 
-func (a *allocatedPins) list(_ context.Context, visit func(api.Pin) bool) error {
+func (a *allocatedPins) list(_ context.Context, visit func(api.Pin) bool) (uint64, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, pin := range a.pins {
-		if a.err != nil || !visit(pin) {
+		if a.err != nil || pin.Cid.Cid != a.hidden && !visit(pin) {
 			break
 		}
 	}
-	return a.err
+	return a.index, a.err
 }
 
 // pinFile adds and pins a file whose root is in the database, and whose leaves are in a pack.
@@ -174,4 +179,24 @@ func TestGCWithOlderDatabase(t *testing.T) {
 			pinset.expectComplete(t, n)
 		})
 	}
+}
+
+// The first listing may be that of a pinset that differs from the cluster's, which a restart replaces. (INV-KEPT)
+func TestGCWaitsForPinsThatTheFirstListingLacked(t *testing.T) {
+	c, pinset := testConfig(t), new(allocatedPins)
+	c.Cluster.Allocated = pinset.list
+	n, stop := startStoppable(t, c)
+	listed, hidden := pinset.pinFile(t, n).Cid(), pinset.pinFile(t, n).Cid()
+	stop()
+	database := filepath.Join(c.Dir, "pebbleds")
+	if err := errors.Join(os.RemoveAll(database), os.Mkdir(database, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	pinset.hidden = hidden
+	n, stop = startStoppable(t, c)
+	expectGCWaits(t, n, listed.String())
+	stop()
+	pinset.hidden = cid.Undef
+	pinset.remove(listed)
+	expectGCWaits(t, start(t, c), hidden.String())
 }

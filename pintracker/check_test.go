@@ -629,9 +629,13 @@ func TestNeverStored(t *testing.T) {
 			settle()
 			for i := 1; i <= 3; i++ {
 				r.want(nthCid(i), api.StatusPinError)
-				if never, err := r.tracker.reconciler.neverStored(nthCid(i)); err != nil || never != (nthCid(i) == absent) {
+				if never, err := r.tracker.repoCheck.neverStored(nthCid(i)); err != nil || never != (nthCid(i) == absent) {
 					t.Errorf("pin %d was never stored: %t, %v", i, never, err)
 				}
+			}
+			unverified := &repoCheck{pinned: r.tracker.repoCheck.pinned, verified: make(chan struct{})}
+			if never, err := unverified.neverStored(absent); never || err != nil {
+				t.Errorf("before the repository is verified, a pin was never stored: %t, %v", never, err)
 			}
 			r.stop()
 		}

@@ -116,8 +116,13 @@ func (r *repoCheck) requeueAll(ctx context.Context, was, is string) error {
 }
 
 // neverStored implements trackerseam.Peer.NeverStored.
-func (r *reconciler) neverStored(c cid.Cid) (bool, error) {
-	rec, _, err := r.store.Get(c.KeyString())
+func (r *repoCheck) neverStored(c cid.Cid) (bool, error) {
+	select {
+	case <-r.verified:
+	default:
+		return false, nil // the record may describe an earlier change of the repository
+	}
+	rec, _, err := r.pinned.store.Get(c.KeyString())
 	return rec.NeverStored, err
 }
 

@@ -101,7 +101,7 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPinAge, Rand: cfg.Rand, Self: cfg.Self, OneLane: records.OldLayout,
 			NamespaceLanes: deps.NamespaceLanes, ClaimsOn: deps.Peer.ClaimsOn},
 		ops: map[string]*op{}}
-	r.policy.Ahead, deps.Peer.NeverStored = r.clock.ahead, r.neverStored
+	r.policy.Ahead = r.clock.ahead
 	pinned := pinnedRecords{reconciler: r, logger: deps.Logger}
 	// A lost disk can affect millions of pins, so they are not logged one by one.
 	lossSearch := scrub.NewLossSearch(lossRecords{pinnedRecords{r, slog.New(slog.DiscardHandler)}}, deps.Node, deps.Logger)
@@ -115,11 +115,13 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 		needed: deps.Needed, outage: outage, wake: r.toUnpin}
 	shallow := &shallowCopies{reconciler: r, node: deps.Node, unpinner: unpinner, current: deps.Current,
 		measureSharded: deps.MeasureSharded, unmeasured: make(chan api.Pin, maxUnmeasured)}
+	check := &repoCheck{pinned: pinned, node: deps.Node, scrubber: scrubber, lossSearch: lossSearch, losses: deps.Peer.Store.Losses,
+		logger: deps.Logger, verified: make(chan struct{})}
+	deps.Peer.NeverStored = check.neverStored
 	return &Tracker{
 		maxPinSize: cfg.PinMost, reconciler: r, scrubber: scrubber, workers: workers, pinner: pinner,
-		repoCheck: &repoCheck{pinned: pinned, node: deps.Node, scrubber: scrubber, lossSearch: lossSearch, losses: deps.Peer.Store.Losses,
-			logger: deps.Logger, verified: make(chan struct{})},
-		follower: &follower{reconciler: r, source: deps.Source, logger: deps.Logger, wake: r.toDiff},
+		repoCheck: check,
+		follower:  &follower{reconciler: r, source: deps.Source, logger: deps.Logger, wake: r.toDiff},
 		fetcher: &fetcher{reconciler: r, node: deps.Node, updater: deps.Updater, holders: deps.Holders, workers: workers,
 			pinner: pinner, shallow: shallow, outage: outage, wake: r.toFetch},
 		unpinner:  unpinner,

@@ -12,8 +12,9 @@ import (
 // Cluster is what an embedded node shares with the rest of its peer. Every field is optional.
 type Cluster struct {
 	// Allocated calls visit, until it returns false, with each pin of the peer that GC waits for after the database
-	// has gone back. It fails unless a leader has confirmed the pinset. If it is nil, the roots of GC stand in.
-	Allocated func(ctx context.Context, visit func(api.Pin) bool) error
+	// has gone back, and returns the pinset's index before the first. It fails unless a leader has confirmed the
+	// pinset. If it is nil, the roots of GC stand in.
+	Allocated func(ctx context.Context, visit func(api.Pin) bool) (index uint64, _ error)
 	// Announce lists the peer's announced addresses in the cluster swarm. Without its own, the
 	// node also advertises its own ports at their hosts.
 	Announce mesh.Announced

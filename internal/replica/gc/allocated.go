@@ -13,10 +13,16 @@ import (
 // Allocated calls visit, until it returns false, with the pins of this peer that GC must wait for after the block
 // database has gone back. It omits those that the database never had. On a nearly full disk, where no pin can be fetched
 // again, it also omits those that another holder has. It fails if this peer's pinset may differ from the cluster's.
-func (c *Coordinator) Allocated(ctx context.Context, visit func(api.Pin) bool) error {
+// It returns the pinset's index before the listing.
+func (c *Coordinator) Allocated(ctx context.Context, visit func(api.Pin) bool) (index uint64, _ error) {
 	if err := checkCurrent(ctx, c.deps.Cluster); err != nil {
-		return err
+		return 0, err
 	}
+	index = c.deps.Pinset.Applied()
+	return index, c.eachAllocated(ctx, visit)
+}
+
+func (c *Coordinator) eachAllocated(ctx context.Context, visit func(api.Pin) bool) error {
 	full, err := nearlyFull(ctx, c.deps.Node)
 	if err != nil {
 		return err

@@ -28,8 +28,8 @@ func TestPinsToAwait(t *testing.T) {
 	for free, want := range map[uint64][]string{100 << 30: {"beside a dead peer", "only here", "replicated", "unconfirmed"}, 0: {"only here", "unconfirmed"}} {
 		w.free = free
 		var got []string
-		err := c.Allocated(t.Context(), func(pin api.Pin) bool { got = append(got, pin.Name); return true })
-		if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+		index, err := c.Allocated(t.Context(), func(pin api.Pin) bool { got = append(got, pin.Name); return true })
+		if slices.Sort(got); err != nil || index != w.pinset.Applied() || !slices.Equal(got, want) {
 			t.Errorf("with %d bytes free GC waits for %q, want %q; %v", free, got, want, err)
 		}
 	}

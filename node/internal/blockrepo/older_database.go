@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs/go-cid"
-
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
@@ -53,13 +51,20 @@ func (r *Recovery) AnyOlder() bool {
 	return slices.ContainsFunc(r.current(), func(one report) bool { return one.Older })
 }
 
-// Await limits the pins that GC waits for after ReportOlder to the given ones, also after a restart.
-func (r *Recovery) Await(pins []api.Cid) {
+// Listing is the result of the first check of a peer's pins after ReportOlder. A pin that is not missing in it, and has
+// changed since, was complete or did not exist.
+type Listing struct {
+	Index   uint64    `json:"index"` // of the pinset before the check, or 0 if that is unknown
+	Missing []api.Cid `json:"missing_pins"`
+}
+
+// SetListing saves a listing with the reports of ReportOlder.
+func (r *Recovery) SetListing(listing *Listing) {
 	for _, one := range r.current() {
 		if !one.Older {
 			continue
 		}
-		one.Awaited = pins
+		one.Listing = listing
 		if err := one.write(r.fs); err != nil { // the disk may be full; a restart then only waits for more
 			r.logger.Warn("cannot save the list of pins that GC waits for", "err", err)
 		}
@@ -67,21 +72,17 @@ func (r *Recovery) Await(pins []api.Cid) {
 	}
 }
 
-// Awaited returns the pins of Await, or nil if the database has gone back since, so that any pin may be missing.
-func (r *Recovery) Awaited() map[cid.Cid]bool {
-	pins := map[cid.Cid]bool{}
+// Listing returns what SetListing saved, or nil if the database has gone back since, so that any pin may be missing.
+func (r *Recovery) Listing() (listing *Listing) {
 	for _, one := range r.current() {
-		if one.Older && len(one.Awaited) == 0 {
-			return nil
+		if !one.Older {
+			continue
 		}
-		for _, c := range one.Awaited {
-			pins[c.Cid] = true
+		if listing = one.Listing; listing == nil {
+			break
 		}
 	}
-	if len(pins) == 0 {
-		return nil
-	}
-	return pins
+	return listing
 }
 
 // releaseOlder is ReleaseGC for a report of ReportOlder. It deletes the report, which has no files to keep.

@@ -45,8 +45,8 @@ type report struct {
 	Agreed time.Time `json:"agreed_time,omitzero"`
 	// Older means that the database was not rebuilt, but found to be older than the packs; see Recovery.ReportOlder.
 	Older bool `json:"older_than_packs,omitempty"`
-	// Awaited are the pins that were missing when they were first listed after that; see Recovery.Await.
-	Awaited []api.Cid `json:"awaited_pins,omitempty"`
+	// Listing limits the pins that GC then waits for; see Recovery.SetListing.
+	Listing *Listing `json:"listing,omitempty"`
 	// Incomplete names the files that could be read only in part.
 	Incomplete []string `json:"incomplete_files,omitempty"`
 	// DroppedPins are the pins made outside the cluster whose root block was lost.
