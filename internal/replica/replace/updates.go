@@ -53,7 +53,7 @@ func (l *Updates) ownPin(ctx context.Context, c api.Cid) (api.Pin, error) {
 // Begin records that next replaces old, and returns the value to pass to Cancel or Finish. Any later request for
 // old cancels the update, even one with identical options. If Begin fails, it returns old, and Finish tries again.
 func (l *Updates) Begin(ctx context.Context, old api.Pin, next api.Cid) api.Pin {
-	result, err := l.cluster.Unpin(ctx, Request{Old: old, Next: api.Pin{Cid: next}}.record())
+	result, err := l.record(ctx, old, next)
 	marked := result.Pin
 	if api.CodeOf(err) == api.CodeUnsupported {
 		marked, err = l.mark(ctx, old, next.String())
@@ -65,6 +65,27 @@ func (l *Updates) Begin(ctx context.Context, old api.Pin, next api.Cid) api.Pin 
 		return old
 	}
 	return marked
+}
+
+// recordAttempts limits how often record tries, if the leader keeps changing the old pin.
+const recordAttempts = 8
+
+// record has the leader record an update, also if it has moved or sharded old since that was read.
+func (l *Updates) record(ctx context.Context, old api.Pin, next api.Cid) (api.PinResult, error) {
+	for attempt := 1; ; attempt++ {
+		result, err := l.cluster.Unpin(ctx, Request{Old: old, Next: api.Pin{Cid: next}}.record())
+		if api.CodeOf(err) != api.CodeConflict || attempt == recordAttempts {
+			return result, err
+		}
+		if _, err := l.cluster.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil {
+			return result, err
+		}
+		now, readErr := l.ownPin(ctx, old.Cid)
+		if readErr != nil || now.Revision == old.Revision || !now.Timestamp.Equal(old.Timestamp) || !now.Same(old.PinOptions) {
+			return result, err
+		}
+		old = now
+	}
 }
 
 // isRecorded reports whether the leader has recorded the update of old, a result of Begin.
