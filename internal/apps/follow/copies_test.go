@@ -14,6 +14,7 @@ func TestKeepPinsKeepsVersionsThatAwaitReplacement(t *testing.T) {
 		w.locked(func() { w.leaderReplaces = true })
 		w.publish(6, pathOf("b"))
 		w.after(2*nextCheck, w.name, api.FollowCurrent, "b", "a")
+		w.locked(func() { w.repairs = 2 })
 		if err := w.service.Remove(caller.Self(t.Context()), w.name, true); err != nil {
 			t.Fatal(err)
 		}

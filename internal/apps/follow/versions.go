@@ -120,6 +120,9 @@ func (d *Deps) cancelReplacements(ctx context.Context, key followKey) error {
 			_, err = d.Cluster.Pin(ctx, api.PinRequest{Cid: v.Cid, Claim: v.claim.ID.Key, Options: v.claim.Options,
 				Revision: pin.Revision, Allocations: pin.Allocations})
 		}
+		if now, _, _ := d.Pinset.Get(v.Cid.Cid); errors.Is(err, api.ErrConflict) && now.Revision != pin.Revision {
+			return d.cancelReplacements(ctx, key) // the leader has moved or removed this version meanwhile
+		}
 		if err != nil {
 			return fmt.Errorf("cannot keep %s, so the follow stays; try again: %w", v.Cid, err)
 		}

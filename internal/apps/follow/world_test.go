@@ -43,6 +43,7 @@ type world struct {
 	writes         int
 	leaderReplaces bool             // replacements are recorded, and never finished; otherwise the command version is held
 	failEvery      int              // if set, every nth write fails
+	repairs        int              // repair changes the pin just before this many writes
 	missing        map[api.Cid]bool // content that cannot be fetched
 	lagging        api.Cid          // content that only one of the two holders has
 	slow           bool             // the second holder has only "a"
@@ -132,6 +133,10 @@ func (w *world) after(wait time.Duration, name string, state api.FollowState, te
 
 func (w *world) write(c api.Cid, revision uint64, change func()) (err error) {
 	w.locked(func() {
+		if w.repairs > 0 {
+			w.repairs--
+			w.revisions[c.Cid]++
+		}
 		switch w.writes++; {
 		case w.failEvery > 0 && w.writes%w.failEvery == 0:
 			err = api.Errorf(api.CodeUnavailable, "injected failure")

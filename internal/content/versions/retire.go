@@ -63,15 +63,33 @@ func (s Service) surplus(ctx context.Context, older []api.Claim, keep int) ([]ap
 	return older, nil
 }
 
-func (s Service) replace(ctx context.Context, old, next api.Claim, force bool) (_ replace.Outcome, err error) {
-	r := replace.Request{Claim: &old.ID.Key, Force: force}
-	if r.Old, err = s.pinOf(old); err == nil {
-		r.Next, err = s.pinOf(next)
+func (s Service) replace(ctx context.Context, old, next api.Claim, force bool) (outcome replace.Outcome, _ error) {
+	err := s.change(ctx, old, func(pin api.Pin) error {
+		successor, err := s.pinOf(next)
+		if err == nil {
+			outcome, err = replace.Retire(ctx, s.Cluster, replace.Request{Old: pin, Next: successor, Claim: &old.ID.Key, Force: force})
+		}
+		return err
+	})
+	return outcome, err
+}
+
+// change calls write with the pin of a claim, and again if that conflicts with a change of the pin, such as a repair.
+func (s Service) change(ctx context.Context, claim api.Claim, write func(api.Pin) error) error {
+	pin, err := s.pinOf(claim)
+	for err == nil {
+		failure, tried := write(pin), pin.Revision
+		if !errors.Is(failure, api.ErrConflict) {
+			return failure
+		}
+		if _, err := s.Cluster.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil {
+			return err
+		}
+		if pin, err = s.pinOf(claim); err == nil && pin.Revision == tried {
+			return failure
+		}
 	}
-	if err != nil {
-		return replace.Postponed, err
-	}
-	return replace.Retire(ctx, s.Cluster, r)
+	return err
 }
 
 // pinOf returns a claim as a pin with its revision. It fails with api.ErrNotFound if the claim is gone, or has become a later version.
@@ -91,10 +109,10 @@ func (s Service) pinOf(claim api.Claim) (api.Pin, error) {
 func (s Service) dropParts(ctx context.Context, name string) error {
 	_, parts, err := s.claims(ctx, name)
 	for _, part := range parts {
-		pin, err := s.pinOf(part)
-		if err == nil { // with a revision, the unpin guard does not count it
-			_, err = s.Cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, Claim: &part.ID.Key, Revision: pin.Revision})
-		}
+		err := s.change(ctx, part, func(pin api.Pin) error { // with a revision, the unpin guard does not count it
+			_, err := s.Cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, Claim: &part.ID.Key, Revision: pin.Revision})
+			return err
+		})
 		if err != nil && !errors.Is(err, api.ErrNotFound) {
 			return err
 		}
