@@ -362,7 +362,7 @@ func (g *Guard) scan(ctx context.Context, checker *stallChecker) error {
 			found.noteShard(pin)
 		}
 		infos := g.statuses(ctx, batch)
-		if checker.short {
+		if checker.unplaced = g.unplaced(ctx, batch, infos); checker.short {
 			checker.rootless = g.rootless(ctx, batch, infos)
 		}
 		err := found.record(checker, batch, infos)
@@ -407,7 +407,7 @@ func (g *Guard) poll(ctx context.Context, checker *stallChecker, cids []cid.Cid,
 		if thorough && g.deps.Node != nil {
 			g.addLocalCopies(ctx, pins, infos)
 		}
-		if checker.short {
+		if checker.unplaced = g.unplaced(ctx, pins, infos); checker.short {
 			checker.rootless = g.rootless(ctx, pins, infos)
 		}
 		if err := ctx.Err(); err != nil {

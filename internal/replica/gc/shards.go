@@ -2,15 +2,18 @@ package gc
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 )
 
 // isShardWithoutPin reports whether pin is a shard that an add has just written, or that has outlasted its pin.
@@ -55,6 +58,52 @@ func (g *Guard) addDecodable(ctx context.Context, pins []api.Pin, infos map[cid.
 			infos[pin.Cid.Cid] = asComplete()
 		}
 	}
+}
+
+// unplaced returns the coded shards without a copy whose holders were removed, and for which repair has no spare peer.
+// Nothing fetches them until a peer joins.
+func (g *Guard) unplaced(ctx context.Context, pins []api.Pin, infos map[cid.Cid]copies.Reports) map[cid.Cid]bool {
+	siblingsOf, toAsk := map[cid.Cid][]api.Pin{}, map[cid.Cid]api.Pin{}
+	for _, pin := range pins {
+		if reports := infos[pin.Cid.Cid]; reports.Remote == 0 || reports.HasCopy() || len(memberHolders(pin, reports)) > 0 {
+			continue
+		}
+		for _, other := range siblings.Of(g.deps.Pinset, pin) {
+			if len(other.Allocations) > 0 {
+				siblingsOf[pin.Cid.Cid], toAsk[other.Cid.Cid] = append(siblingsOf[pin.Cid.Cid], other), other
+			}
+		}
+	}
+	answers, unplaced := map[cid.Cid]copies.Reports{}, map[cid.Cid]bool{}
+	for batch := range slices.Chunk(slices.Collect(maps.Values(toAsk)), batchSize) {
+		for _, info := range statusquery.Over(g.deps.Cluster).Holdings(ctx, batch...) {
+			answers[info.Cid.Cid] = copies.In(info)
+		}
+	}
+	for c, others := range siblingsOf {
+		unplaced[c] = neededPeers(others, answers) == infos[c].Remote+infos[c].Total()
+	}
+	return unplaced
+}
+
+// neededPeers counts the members that repair cannot take from the shards of a stripe, leaving out the shards with a
+// silent holder. It takes a peer from a shard with several holders only if one of them is complete.
+func neededPeers(shards []api.Pin, infos map[cid.Cid]copies.Reports) int {
+	needed := map[peer.ID]bool{}
+	for _, shard := range shards {
+		reports := infos[shard.Cid.Cid]
+		if holders := memberHolders(shard, reports); reports.Unreachable == 0 && (len(holders) == 1 || !reports.HasCopy()) {
+			for _, id := range holders {
+				needed[id] = true
+			}
+		}
+	}
+	return len(needed)
+}
+
+// memberHolders returns the allocations of a pin without the removed peers.
+func memberHolders(pin api.Pin, reports copies.Reports) []peer.ID {
+	return slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool { return reports.Holder(id).State() == copies.Absent })
 }
 
 // statusWithShards asks the holders of the selected pins, and those of their shards.

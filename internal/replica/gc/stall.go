@@ -57,6 +57,8 @@ type stallChecker struct {
 	// short says that the disk is nearly full, which is the only reason to give a pin up without evidence.
 	short    bool
 	rootless map[cid.Cid]bool // if short, the pins whose root is on no member that answers
+
+	unplaced map[cid.Cid]bool // the coded shards that no member holds or can take
 }
 
 func newStallChecker(absent *absence, views []api.PeerView, tracker Tracker) *stallChecker {
@@ -80,7 +82,8 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 	var working, unknown string
 	var blocks uint64
 	e.failed = false
-	if (copies.Summary{Reports: reports, Pin: pin}).Oversized() || j.short && (reports.HasCopy() || j.rootless[pin.Cid.Cid]) {
+	if (copies.Summary{Reports: reports, Pin: pin}).Oversized() || j.unplaced[pin.Cid.Cid] ||
+		j.short && (reports.HasCopy() || j.rootless[pin.Cid.Cid]) {
 		e.stalled = true
 		return
 	}
@@ -108,7 +111,8 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 	}
 	if !answered && unknown == "" {
 		unknown = "no member holds it"
-	} else if j.short && (answered || !returning) {
+	}
+	if j.short && (answered || !returning) {
 		unknown = ""
 	}
 	e.why = cmp.Or(working, unknown)
