@@ -145,10 +145,17 @@ func (r *run) checkNamespace(namespace string) *Failure {
 func (r *run) staying(match func(claimID, claim) bool) func(claimID, claim) bool {
 	return func(id claimID, c claim) bool {
 		expired := !c.goneAt.IsZero() && r.now().After(c.goneAt)
-		// The replacement of a pin on every peer waits for one that is down.
-		waits := len(r.dead) > 0 && (r.pinsEverywhere(id.namespace, id.item) || r.pinsEverywhere(id.namespace, c.successor.item))
+		// The replacement of a pin on every peer waits for one that is down. So it does if both versions ask for
+		// more copies than there are live peers: the old one may have one more copy, on that peer.
+		waits := len(r.dead) > 0 && (r.pinsEverywhere(id.namespace, id.item) || r.pinsEverywhere(id.namespace, c.successor.item) ||
+			r.outnumbersLive(id.item) && r.claims[c.successor].copies > len(r.live))
 		return match(id, c) && !expired && (!r.claims[c.successor].stored() || r.lacksPeers(c.successor.item) || waits)
 	}
+}
+
+// outnumbersLive reports whether a claim on an item asks for more copies than there are live peers.
+func (r *run) outnumbersLive(item string) bool {
+	return r.exists(func(id claimID, c claim) bool { return id.item == item && c.copies > len(r.live) })
 }
 
 // lacksPeers reports whether an item may have a code that needs destroyed peers. It then cannot get as many
