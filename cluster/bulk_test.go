@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -212,6 +213,21 @@ func TestBulkLeaderLostInBetween(t *testing.T) {
 		}
 		if api.CodeOf(err) != api.CodeUnknownOutcome {
 			t.Errorf("line 2 was logged, and its client is told: %v", err)
+		}
+	})
+}
+
+// A deposed leader may lack a namespace, so its not_found says nothing about the pin. (INV-LINEAR)
+func TestBulkRefusalOfDeposedLeader(t *testing.T) {
+	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+		w.deposed = func() { // during the check, another peer becomes leader and stores both
+			_, err := w.cluster.CreateNamespace(t.Context(), "new", api.NamespaceChange{})
+			if err = cmp.Or(err, w.tryPin("new", 1, api.PinOptions{})); err != nil {
+				t.Error(err)
+			}
+		}
+		if result := w.bulkLine(w.as("new"), api.BulkLine{Line: 1, Cid: testCid(1), Unpin: true}); result.Err != nil {
+			t.Errorf("the pin existed by then: %v", result.Err)
 		}
 	})
 }

@@ -166,9 +166,9 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 	if len(commands) > 0 {
 		again, err = d.propose(ctx, proposed, commands)
 		d.c.Unpins.credit(d.by, created, now)
-	} else if len(unchanged) > 0 {
-		// Lines that needed no change commit nothing, so confirm that this peer still leads before
-		// answering them.
+	} else {
+		// Lines that were refused or needed no change commit nothing, so confirm that this peer still leads
+		// before answering them.
 		_, err = d.c.deps.Log.ReadIndex(ctx)
 	}
 	d.c.Unpins.release(d.by, unpinned)
