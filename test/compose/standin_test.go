@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	goversion "go/version"
 	"io"
 	"io/fs"
 	"os"
@@ -47,7 +48,7 @@ func standIn() error {
 		fmt.Printf("building from the image %s that is here (%s)\n", image, there)
 		return nil
 	}
-	if have := strings.TrimPrefix(runtime.Version(), "go"); have != string(version[1]) {
+	if have := strings.TrimPrefix(runtime.Version(), "go"); goversion.Lang("go"+have) != goversion.Lang("go"+string(version[1])) { // any patch can stand in
 		return fmt.Errorf("the Dockerfile wants Go %s, and this machine has %s", version[1], have)
 	}
 	fmt.Println("building from a stand-in of", image, "made of this machine's files")
