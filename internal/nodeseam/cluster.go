@@ -2,6 +2,7 @@ package nodeseam
 
 import (
 	"context"
+	"net/netip"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
@@ -22,6 +23,8 @@ type Cluster struct {
 	Health *sickness.Table
 	// Gateways are the sources of the blocks that no peer has.
 	Gateways sourcegateway.List
+	// HTTPNetworks are the private networks to which a provider record or an origin may make the node send HTTP.
+	HTTPNetworks []netip.Prefix
 	// PacksSmallBlocks reports whether small blocks may be stored in packs. Earlier releases read those but
 	// cannot replace a corrupt one, so that waits until a rollback is ruled out. If it is nil, they may.
 	PacksSmallBlocks func() bool
