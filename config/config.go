@@ -9,6 +9,8 @@ import (
 
 	"github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/holdfast-ipfs/holdfast/internal/parse/netconf"
 )
 
 // Config holds the settings of a peer. New returns the defaults; service.json holds only the values
@@ -87,6 +89,8 @@ type Config struct {
 	IPFSDelegatedRouters []string // URLs
 	IPFSHTTPRetrieval    bool
 	IPFSDNSResolvers     map[string]string // domain to URL
+
+	IPFSNetwork netconf.Settings
 
 	sourceGateways []string // URLs, which may contain credentials
 

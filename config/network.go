@@ -38,6 +38,8 @@ func (c Config) validateNetwork() (p problems) {
 	for _, text := range c.IPFSDelegatedRouters {
 		check("ipfs.delegated_routers", text, checkRouter(text))
 	}
+	_, err := parseRanges("ipfs.http_private_networks", c.IPFSNetwork.HTTPNetworks)
+	p.addIf(err != nil, "%w", err)
 	for _, domain := range slices.Sorted(maps.Keys(c.IPFSDNSResolvers)) {
 		address := c.IPFSDNSResolvers[domain]
 		_, duplicate := c.IPFSDNSResolvers[domain+"."]

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -33,6 +34,9 @@ func TestNetworkSettingsAreValidated(t *testing.T) {
 		{"ipfs.delegated_routers", "https://router.example/routing/v1", "without a path"},
 		{"ipfs.delegated_routers", "https://router.example?key=1", "without a path"},
 		{"ipfs.delegated_routers", "https://me:hunter2@router.example", "password"},
+		{"ipfs.http_private_networks", "10.1.0.0/16, 192.168.1.5,fd00::/8", ""},
+		{"ipfs.http_private_networks", "gateway.example", "not an IP address"},
+		{"ipfs.http_private_networks", "10.1.2.3/8", "beyond its prefix length"},
 		{"ipfs.dns_resolvers", "eth:https://dns.example/dns-query,.:http://127.0.0.1:1/q,corp.example.:", ""},
 		{"ipfs.dns_resolvers", "https://dns.example/dns-query", "DOMAIN:URL"},
 		{"ipfs.dns_resolvers", "eth:http://dns.example/q", "needs https"},
@@ -71,5 +75,12 @@ func TestPrivatePeerUsesOnlyAdmittedNodes(t *testing.T) {
 	}
 	if got := private.Warnings(); len(got) != 5 {
 		t.Errorf("want a warning for each ignored setting, got %q", got)
+	}
+}
+
+func TestHTTPPrivateNetworks(t *testing.T) {
+	e, err := loadFlags(map[string]string{"ipfs.http_private_networks": "10.1.0.0/16, 192.168.1.5"})
+	if got := fmt.Sprint(e.IPFSNetwork.HTTPRanges()); err != nil || got != "[10.1.0.0/16 192.168.1.5/32]" {
+		t.Errorf("%s, %v", got, err)
 	}
 }

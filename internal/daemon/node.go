@@ -113,6 +113,7 @@ func (d *Daemon) nodeCluster() nodeseam.Cluster {
 		Announce:         d.opts.Config.ClusterAnnounce,
 		Health:           d.health.Peers,
 		Gateways:         sourceGatewaysOf(d.opts.Config),
+		HTTPNetworks:     d.opts.Config.IPFSNetwork.HTTPRanges(),
 		PacksSmallBlocks: func() bool { return d.state.Version() >= api.PromisesSince },
 		Seams:            d.seams.Embedded,
 		Local:            &d.localNode,
