@@ -169,6 +169,7 @@ func (p *peerManager) run(ctx context.Context, o *openNode) {
 	if o.mesh != nil {
 		links.dials.Go(func() { links.runMesh(ctx) })
 	}
+	links.dials.Go(func() { p.keepOutsiders(ctx, o) })
 	p.announceAllowed(ctx, o)
 	var recheck <-chan time.Time
 	for {
@@ -312,7 +313,7 @@ func (n *Node) ipnsCluster() ipnssync.Cluster {
 }
 
 // offlineAfter is how long a public node may have no connection outside its cluster before it
-// raises an alert. Kubo dials its bootstrap peers every 30 seconds.
+// raises an alert. It dials its bootstrap peers at least every 30 seconds.
 const offlineAfter = time.Minute
 
 // offlineDetector detects that a public node is not connected to the public network.
