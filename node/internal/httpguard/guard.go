@@ -1,0 +1,104 @@
+package httpguard
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+
+	"github.com/ipfs/boxo/bitswap/network"
+	"github.com/libp2p/go-libp2p/core/connmgr"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
+)
+
+// ErrPrivate is the reason why an address of a provider was not tried.
+var ErrPrivate = errors.New("an HTTP address is private and not in ipfs.http_private_networks")
+
+// maxHTTPAddresses limits the names that one record can have resolved.
+const maxHTTPAddresses = 10
+
+// Resolver resolves the names of HTTP providers. It must be the one that their connections use.
+type Resolver interface {
+	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
+}
+
+// Guard decides which addresses may get HTTP requests.
+type Guard struct {
+	Allowed  []netip.Prefix // private networks that the operator has allowed
+	Resolver Resolver
+	// Configured reports whether the operator or a member has named an address of a node.
+	Configured func(peer.ID, multiaddr.Multiaddr) bool
+}
+
+func (g Guard) allows(ip netip.Addr) bool {
+	ip = ip.Unmap().WithZone("")
+	if slices.ContainsFunc(g.Allowed, func(p netip.Prefix) bool { return p.Contains(ip) }) {
+		return true
+	}
+	at, err := manet.FromIP(ip.AsSlice())
+	return err == nil && manet.IsPublicAddr(at)
+}
+
+// Filter returns the HTTP addresses of a provider that may be used, and whether another one was private.
+//
+// A name may resolve differently when it is dialled. But boxo uses names only with TLS, and sends no request
+// to a server without a certificate for the name. It follows no redirects.
+func (g Guard) Filter(ctx context.Context, provider peer.AddrInfo) (allowed []multiaddr.Multiaddr, private bool) {
+	urls := network.ExtractURLsFromPeer(provider)
+	for _, u := range urls[:min(len(urls), maxHTTPAddresses)] {
+		ips, err := g.resolve(ctx, u.URL.Hostname())
+		switch {
+		case err != nil || len(ips) == 0:
+		case slices.ContainsFunc(ips, func(ip netip.Addr) bool { return !g.allows(ip) }):
+			private = true
+		default:
+			allowed = append(allowed, u.Multiaddress)
+		}
+	}
+	return allowed, private
+}
+
+func (g Guard) resolve(ctx context.Context, host string) ([]netip.Addr, error) {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return []netip.Addr{ip}, nil
+	}
+	return g.Resolver.LookupNetIP(ctx, "ip", host)
+}
+
+// Gater returns a connection gater that refuses what base refuses, and dials that would send HTTP to a private address.
+func (g Guard) Gater(base connmgr.ConnectionGater) connmgr.ConnectionGater { return gater{base, g} }
+
+type gater struct {
+	connmgr.ConnectionGater
+	guard Guard
+}
+
+// InterceptAddrDial gets addresses whose names libp2p has resolved.
+func (g gater) InterceptAddrDial(id peer.ID, at multiaddr.Multiaddr) bool {
+	return (!beginsWithHTTP(at) || g.guard.allowsDial(id, at)) && g.ConnectionGater.InterceptAddrDial(id, at)
+}
+
+func (g Guard) allowsDial(id peer.ID, at multiaddr.Multiaddr) bool {
+	if raw, err := manet.ToIP(at); err == nil {
+		if ip, ok := netip.AddrFromSlice(raw); ok && g.allows(ip) {
+			return true
+		}
+	}
+	return g.Configured(id, at)
+}
+
+// beginsWithHTTP reports whether a connection to an address begins with an HTTP request. For a relayed address
+// that is decided when the relay is dialled.
+func beginsWithHTTP(at multiaddr.Multiaddr) (http bool) {
+	for _, part := range at {
+		switch part.Code() {
+		case multiaddr.P_WS, multiaddr.P_WSS, multiaddr.P_WEBTRANSPORT:
+			http = true
+		case multiaddr.P_CIRCUIT:
+			return false
+		}
+	}
+	return http
+}
