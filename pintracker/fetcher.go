@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
+	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
@@ -293,8 +294,10 @@ func (s stallError) userError(received uint64, cancelled error) error {
 func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 	defer o.fetch.cancel(nil)
 	err := f.fetchBlocks(fctx, o)
+	var lookup trackerseam.Lookup
 	if stall := stallError(0); err != nil && errors.As(context.Cause(fctx), &stall) {
-		err = sourcegateway.Explain(stall.userError(o.fetch.blocks.Load(), err), sourcegateway.Problems(err))
+		lookup = trackerseam.LookupOf(err)
+		err = sourcegateway.Explain(lookup.Explain(stall.userError(o.fetch.blocks.Load(), err)), sourcegateway.Problems(err))
 	}
 	outage := f.outage.caused(fctx, err) && o.fetch.blocks.Load() == 0 // if blocks had arrived, this fetch may have caused the outage, so count the attempt
 	cancelled := !f.reconciler.endFetch(o) || ctx.Err() != nil || outage
@@ -314,6 +317,9 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 		o.copyProgress(&rec)
 		if cancelled {
 			return aborted(ctx, rec, now)
+		}
+		if lookup.Queued {
+			return f.reconciler.policy.InRetryLane(record.Unattempted(rec, now), o.pin)
 		}
 		if rec.Claims.Lose(o.pin.Mode); rec.Rejected() && o.fetch.blocks.Load() == 0 && api.CodeOf(err) == api.CodeUnavailable {
 			rec.Blocks, rec.Bytes = 0, 0 // GC has removed what the rejected attempt fetched

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
+	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 )
 
 func TestStatusExplainsSourceGateways(t *testing.T) {
@@ -27,6 +28,30 @@ func TestStatusExplainsSourceGateways(t *testing.T) {
 		}
 		if got := r.status(c); !strings.HasSuffix(got.Error, "no reachable peer has the content; "+problems) || got.Reason != api.ReasonNoProviders {
 			t.Errorf("%+v", got)
+		}
+	})
+}
+
+func TestWaitingForALookupIsNoFailure(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		const finding = "found 3 providers, none reachable"
+		began := time.Now()
+		r.node.fetch = func(ctx context.Context, _ api.Pin, _ func(blocks, bytes uint64)) error {
+			if <-ctx.Done(); time.Since(began) < time.Hour {
+				return trackerseam.Lookup{Queued: true}.Explain(ctx.Err())
+			}
+			return trackerseam.Lookup{Finding: finding}.Explain(ctx.Err())
+		}
+		c := nthCid(1)
+		r.source.pin(c, api.ModeRecursive, "", self)
+		r.start()
+		defer r.stop()
+		for r.status(c).Error == "" && time.Since(began) < 2*time.Hour {
+			time.Sleep(time.Second)
+		}
+		got := r.status(c)
+		if time.Since(began) < time.Hour || got.AttemptCount != 1 || got.Reason != api.ReasonNoProviders || !strings.HasSuffix(got.Error, "; "+finding) {
+			t.Errorf("after %s: %+v", time.Since(began), got)
 		}
 	})
 }
