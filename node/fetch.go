@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 	"github.com/holdfast-ipfs/holdfast/node/internal/peerfetch"
+	"github.com/holdfast-ipfs/holdfast/node/internal/providers"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ratelimit"
 )
 
@@ -43,7 +45,8 @@ const (
 // reads many local blocks. It may block, and its error ends the fetch.
 //
 // A session that receives no block for StallTimeout is restarted. After StallLimit stalls in a row
-// the error code is unavailable. Other codes are no_space, invalid (a block cannot be decoded) and
+// the error code is unavailable. Each session looks up the providers of the root, and a stall does not count before
+// such a lookup has ended. Other codes are no_space, invalid (a block cannot be decoded) and
 // too_large (see Config.PinMost and the pin's MaxSize).
 func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo,
 	progress func(blocks, bytes uint64), more func(context.Context) error) error {
@@ -129,6 +132,8 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 		}
 		defer release()
 	}
+	f.providers, ctx = o.providers.Start(ctx, c, pin.Namespace)
+	defer f.providers.Close()
 	err = f.complete(ctx)
 	unprotect(err == nil && !capacity.estimating())
 	if err != nil {
@@ -143,7 +148,7 @@ func (f *fetch) complete(ctx context.Context) error {
 	if err == nil {
 		err = cmp.Or(f.walk.Err(), f.checkMaxSize())
 	} else if ctx.Err() != nil {
-		err = f.unlessDenied(withCause(ctx, err))
+		err = f.unlessDenied(f.providers.Explain(withCause(ctx, err)))
 	}
 	if err == nil && f.capacity.estimating() {
 		err = f.checkEstimate()
@@ -232,6 +237,7 @@ type fetch struct {
 	supplier    peer.ID       // the member that a search has just found, or ""
 	receiver    peer.ID       // the member through which the content was pinned, or ""
 	needOrigins func()        // ends the delay before the origins are dialled
+	providers   *providers.Search
 
 	download    *peerfetch.Download
 	prefetching bool            // missing holds the blocks that a downloader has listed, instead of the traversal's
@@ -286,14 +292,14 @@ func (f *fetch) run(ctx context.Context) error {
 			return err
 		}
 		stalls, f.stalled = stalls+1, true
-		if after > before {
+		if after > before || f.providers.Pending() {
 			stalls = 0
 		}
-		f.open.bitswapPeers.restore(append(idsOf(f.holders), f.node.peers.memberIDs()...))
+		f.open.bitswapPeers.restore(slices.Concat(idsOf(f.holders), f.node.peers.memberIDs(), f.providers.Reached()))
 		if stalls >= f.node.config.StallLimit {
-			return f.unlessDenied(api.Errorf(api.CodeUnavailable, "no connected peer sent block %s within %s%s",
+			return f.unlessDenied(f.providers.Explain(api.Errorf(api.CodeUnavailable, "no connected peer sent block %s within %s%s",
 				f.missing[0], time.Duration(stalls)*f.node.config.StallTimeout,
-				f.node.peers.unadmittedHint(f.holders)).Because(api.ReasonOfSilence(after)))
+				f.node.peers.unadmittedHint(f.holders)).Because(api.ReasonOfSilence(after))))
 		}
 		f.node.logger.Debug("fetch stalled; retrying", "cid", f.root, "missing", len(f.missing), "stalls", stalls)
 		f.node.peers.connect(ctx, f.open, f.holders)

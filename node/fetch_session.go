@@ -47,6 +47,9 @@ func (f *fetch) round(ctx context.Context, first bool) error {
 	if err := f.fetchFromGateways(ctx); err != nil || len(f.missing) == 0 {
 		return err
 	}
+	if f.atRoot() || f.stalled { // otherwise the session asks for a lookup when the connected nodes send nothing
+		f.providers.Look(f.missing[0])
+	}
 	sessionCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	again, end := f.whenToAskMembers(ctx)
@@ -158,6 +161,8 @@ func (f *fetch) transfer(ctx context.Context, requests *requestGroup, arrivals <
 			search.gateways.start(ctx)
 		case f.onGateway = <-search.gateways.found:
 			return errNextRound
+		case <-f.providers.Admitted():
+			f.progress(f.totals()) // the wait in the queue was no stall
 		case unsent := <-rest:
 			f.markUnavailable(unsent)
 		case <-stall.C:
@@ -282,6 +287,7 @@ func (f *fetch) writeAndVisit(ctx context.Context, batch []blocks.Block) error {
 		return err
 	}
 	f.node.counters.addFetched(wanted)
+	f.providers.Received()
 	f.download.Stored(wanted, outside)
 	if f.prefetching {
 		f.countPrefetched(wanted)

@@ -28,6 +28,8 @@ type extendedRepo struct {
 	members *peerread.Members           // nil if only bitswap supplies missing blocks
 	relay   *relay.Relay                // may be nil
 	seams   *nodeseam.Seams             // may be nil
+
+	retrieval *retrieval
 }
 
 func init() {
@@ -36,7 +38,7 @@ func init() {
 			fx.Provide(fx.Annotate(bitswapFilter, fx.ResultTags(`group:"bitswap-options,flatten"`))),
 			fx.Provide(fx.Annotate(traceBlocks, fx.ResultTags(`group:"bitswap-options"`))),
 			fx.Provide(fx.Annotate(peerread.ReplyTimeout, fx.ResultTags(`group:"bitswap-options"`))),
-			fx.Decorate(renewNewest, decorateBlocks, readFromMembers, filterWrites, relayBlocks, seamExchange, seamRouting)), nil
+			fx.Decorate(newBitswap, renewNewest, decorateBlocks, readFromMembers, filterWrites, relayBlocks, seamExchange, seamRouting)), nil
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -157,7 +158,7 @@ func TestHTTPRetrieval(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := publicConfig(t)
-	c.HTTPRetrieval = true
+	c.HTTPRetrieval, c.Cluster.HTTPNetworks = true, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	c.DelegatedRouters = []string{serveRouter(t, id.ID, fmt.Sprintf("/ip4/127.0.0.1/tcp/%d/http", provider.Listener.Addr().(*net.TCPAddr).Port), "transport-ipfs-gateway-http")}
 	fetchBlock(t, start(t, c), block)
 }

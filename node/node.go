@@ -41,6 +41,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/lease"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
 	"github.com/holdfast-ipfs/holdfast/node/internal/peerfetch"
+	"github.com/holdfast-ipfs/holdfast/node/internal/providers"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ratelimit"
 	"github.com/holdfast-ipfs/holdfast/node/internal/relay"
 )
@@ -117,6 +118,7 @@ type openNode struct {
 	missingRoot     *missingRoot // nil if the MFS root was present
 	bitswap         nodeseam.Bitswap
 	bitswapPeers    *bitswapPeers
+	providers       *providers.Finder                            // nil without routing
 	mesh            *mesh.Mesh                                   // nil in the simulation
 	remind          func(context.Context, ...blocks.Block) error // offers blocks to the nodes that want them; nil without a bitswap server
 	sections        map[string]json.RawMessage                   // overridden sections of Kubo's config
@@ -220,7 +222,7 @@ func (n *Node) Run(ctx context.Context) error {
 	o.dir = dir
 	o.space.Enforce()
 	var loops sync.WaitGroup
-	loops.Go(func() { n.roots.run(closing, n, o) })
+	loops.Go(func() { n.roots.run(providers.WithoutLookups(closing), n, o) })
 	if n.config.GCPeriod >= 0 {
 		loops.Go(func() { worker.Run(closing, worker.Loop("gc", n.gc.run)) })
 	}
@@ -294,13 +296,16 @@ func (n *Node) openRepo(closing context.Context) (*overlaidRepo, *blockrepo.Spac
 }
 
 // attachNetwork gives o its bitswap. It must precede the other changes to Kubo's node.
-func (n *Node) attachNetwork(o *openNode) {
+func (n *Node) attachNetwork(o *openNode, finder *providers.Finder) {
 	if n.seams != nil {
 		n.attachSeams(o)
 		return
 	}
 	o.mesh = mesh.New(mesh.Config{Host: o.core.PeerHost, Member: n.peers.isMember, Interfaces: &n.peers.interfaces})
 	o.bitswap, o.bitswapPeers = o.core.Bitswap, newBitswapPeers(o.core.PeerHost.Network(), o.core.Bitswap.Client)
+	if n.config.Routing != RoutingNone {
+		o.providers = finder
+	}
 	if server := o.core.Bitswap.Server; server != nil {
 		o.remind = server.NotifyNewBlocks
 	}
@@ -329,10 +334,11 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	lifetime, cancel := context.WithCancel(context.Background()) // Kubo leaks it, and the values of closing refer to the peer
 	names := ipnssync.NewNames(n.ipnsCluster())
 	extended := extendedRepo{Repo: repo, names: names, provide: n.config.Provide, denied: n.config.Denied,
-		serves: n.denylistFilter(), members: n.membersOf(repo.store), relay: n.relay, seams: n.seams, cycle: n.reprovideCycle(repo.store)}
+		serves: n.denylistFilter(), members: n.membersOf(repo.store), relay: n.relay, seams: n.seams, cycle: n.reprovideCycle(repo.store),
+		retrieval: &retrieval{guard: n.peers.httpGuard(), isMember: n.peers.isMember}}
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
 		Online: n.seams == nil, Permanent: true, Repo: extended, Routing: names.Option(n.routing(repo.config)),
-		Host: n.peers.hostOption(repo.config.Swarm.ResourceMgr.Allowlist), ShutdownTimeout: n.config.ShutdownTimeout,
+		Host: guardHTTP(n.peers.hostOption(repo.config.Swarm.ResourceMgr.Allowlist), extended.retrieval.guard), ShutdownTimeout: n.config.ShutdownTimeout,
 	})
 	if err != nil {
 		cancel()
@@ -341,7 +347,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	context.AfterFunc(kubo.Context(), cancel) // Kubo's context ends after it has closed
 	o := &openNode{core: kubo, gcLock: n.gcLock, space: space, store: repo.store, corrupt: repo.store.Corrupt(),
 		marker: marker, missingRoot: missing, names: names, provider: filterProvider(kubo, n.config.Denied)}
-	n.attachNetwork(o)
+	n.attachNetwork(o, extended.retrieval.finder)
 	kubo.IsDaemon, kubo.DAG = true, pacedDAG{kubo.DAG, kubo.Blocks}
 	publishForUsers(kubo)
 	hideRelay(kubo)

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
+	"github.com/holdfast-ipfs/holdfast/node/internal/providers"
 )
 
 // Stream returns a reader of a pin's blocks that stores nothing. It reads from the local store, the members, source gateways
@@ -28,6 +29,7 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 			return func(yield func(blocks.Block, error) bool) { yield(nil, err) }
 		}
 	}
+	search, ctx := o.providers.Start(ctx, pin.Cid.Cid, pin.Namespace)
 	needed := make(chan struct{})
 	gateways := n.gatewaysFor(ctx, o, pin)
 	if pin.Sharding != nil && pin.Sharding.State == api.ShardsSplitting { // it reads whole copies or earlier shards
@@ -40,7 +42,8 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 	go func() {
 		defer done()
 		defer outside.Close()
-		n.keepSources(ctx, o, holders, needed)
+		defer search.Close()
+		n.keepSources(ctx, o, holders, search, needed)
 	}()
 	remote := peerread.Waiting(n.config.Elsewhere, func() exchange.Fetcher { return outside })
 	read := peerread.LocalFirst(func(ctx context.Context, c cid.Cid) (blocks.Block, error) {
@@ -59,7 +62,9 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 			defer done()
 			read(call, wanted)(func(b blocks.Block, err error) bool {
 				if err != nil {
-					err = sourcegateway.Explain(err, outside.Problems())
+					err = sourcegateway.Explain(search.Explain(err), outside.Problems())
+				} else {
+					search.Received()
 				}
 				return yield(b, err)
 			})
@@ -67,8 +72,8 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 	}
 }
 
-// keepSources keeps bitswap connected to the holders, from when needed is closed until ctx ends.
-func (n *Node) keepSources(ctx context.Context, o *openNode, holders []peer.AddrInfo, needed <-chan struct{}) {
+// keepSources keeps bitswap connected to the holders and providers, from when needed is closed until ctx ends.
+func (n *Node) keepSources(ctx context.Context, o *openNode, holders []peer.AddrInfo, search *providers.Search, needed <-chan struct{}) {
 	select {
 	case <-needed:
 	case <-ctx.Done():
@@ -80,7 +85,8 @@ func (n *Node) keepSources(ctx context.Context, o *openNode, holders []peer.Addr
 		if !backoff.Sleep(ctx, n.config.StallTimeout) {
 			return
 		}
-		o.bitswapPeers.restore(idsOf(holders))
+		o.bitswapPeers.restore(append(idsOf(holders), search.Reached()...))
+		search.Repeat()
 	}
 }
 

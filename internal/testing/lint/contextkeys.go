@@ -46,6 +46,7 @@ var contextKeys = map[string]string{
 	"node/internal/blockrepo.readWatchKey":      "the watch on one caller's reads",
 	"node/internal/gateway.blockLogKey":         "the blocks that resolving one path has read",
 	"node/internal/gateway.requestKey":          "the state of one gateway request, through boxo",
+	"node/internal/providers.searchKey":         "the provider lookups of one fetch, through bitswap",
 	"rpc.methodKey":                             "the method of one call, for its metrics",
 	"rpc.rpc.ContextKeyRequestSender":           "the peer that makes the call, as gorpc stores it",
 	"rpc.streamingKey":                          "this call is a stream",
