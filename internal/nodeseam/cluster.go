@@ -19,6 +19,7 @@ type Cluster struct {
 	// Announce lists the peer's announced addresses in the cluster swarm. Without its own, the
 	// node also advertises its own ports at their hosts.
 	Announce mesh.Announced
+	Swarm    Swarm
 	// Health says which members to avoid, and is told of failed requests to them.
 	Health *sickness.Table
 	// Gateways are the sources of the blocks that no peer has.

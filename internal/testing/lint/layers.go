@@ -19,7 +19,7 @@ var common = []string{"internal/operation", "internal/shard/defaultcode", "inter
 	"internal/pinset/layout", "internal/observe/alerts", "internal/version/oldtext", "internal/storage/packloss",
 	"internal/optional", "internal/sickness", "internal/pinset/managed",
 	"internal/pinset/filename", "internal/storage/writeowner", "internal/pinset/mfstrees",
-	"internal/content/sourcegateway", "internal/parse/retryafter",
+	"internal/content/sourcegateway", "internal/parse/retryafter", "internal/parse/netconf",
 	"internal/replica/factors", "internal/replica/spread", "internal/replica/pacing", "internal/util/walltime",
 }
 
