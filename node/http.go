@@ -39,13 +39,7 @@ func (o *openNode) makeHandlers(c Config) error {
 	if _, err := command.GetAPI(); err != nil {
 		return fmt.Errorf("create the context for Kubo's RPC commands: %w", err)
 	}
-	k, err := o.core.Repo.Config()
-	if err != nil {
-		return fmt.Errorf("read the node's config: %w", err)
-	}
-	if o.sections, err = overlaidSections(k); err != nil {
-		return fmt.Errorf("encode the node's config: %w", err)
-	}
+	var err error
 	if o.rpc, err = corehttp.MakeHandler(o.core, noListener{}, corehttp.CommandsOption(command)); err != nil {
 		return fmt.Errorf("create RPC handler: %w", err)
 	}
@@ -141,7 +135,11 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 		w = synced
 	}
 	if slices.Contains([]string{"config", "config/show", "bootstrap", "bootstrap/list"}, call.Name) {
-		shown := &configResponse{ResponseWriter: w, sections: o.sections}
+		shown := &configResponse{ResponseWriter: w}
+		if shown.sections, err = n.peers.currentSections(o); err != nil {
+			rpcError(w, http.StatusInternalServerError, "read the node's config: "+err.Error())
+			return
+		}
 		defer shown.finish()
 		w = shown
 	}

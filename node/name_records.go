@@ -35,7 +35,7 @@ func (n *Node) NameRecord(ctx context.Context, name string) (record []byte, err 
 	}
 	defer done()
 	stores := []routing.ValueStore{o.core.Routing}
-	if dht := o.core.DHT; dht != nil && len(n.config.DelegatedRouters) > 0 { // Kubo cancels the DHT search when those have answered
+	if dht := o.core.DHT; dht != nil && len(n.peers.routers()) > 0 { // Kubo cancels the DHT search when those have answered
 		stores = append(stores, dht.WAN, dht.LAN)
 	}
 	found, err := dhtsearch.Search(ctx, o.core.RecordValidator, stores, key)

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -35,7 +34,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
-	"github.com/holdfast-ipfs/holdfast/node/internal/dhtsearch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/fusemount"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/lease"
@@ -121,7 +119,6 @@ type openNode struct {
 	providers       *providers.Finder                            // nil without routing
 	mesh            *mesh.Mesh                                   // nil in the simulation
 	remind          func(context.Context, ...blocks.Block) error // offers blocks to the nodes that want them; nil without a bitswap server
-	sections        map[string]json.RawMessage                   // overridden sections of Kubo's config
 }
 
 // scratchDir holds temporary files within the repository.
@@ -175,7 +172,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 	n.gc, n.blockReader, n.userPins = newGCScheduler(n), blockReader{&n.ops}, userPins{n}
 	if link != nil {
 		*link = nodeseam.Local{LastGC: n.gc.lastOutcome, KeepOnArrival: n.keepOnArrival, Kept: n.gc.noteKept, Littered: n.Littered,
-			Trees: knownTrees{&n.ops}}
+			Trees: knownTrees{&n.ops}, SetNetwork: n.peers.setNetwork}
 	}
 	return n, nil
 }
@@ -316,6 +313,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.peers.overlayNetwork(repo.config)
 	// Delete the peers that Kubo saved in earlier runs: it would dial them when it has no connections.
 	if !n.config.Public {
 		if err := repo.store.Delete(closing, core.TempBootstrapPeersKey); err != nil {
@@ -393,7 +391,7 @@ func (n *Node) routing(k *kuboconfig.Config) libp2p.RoutingOption {
 	case RoutingDHT:
 		return libp2p.DHTServerOption
 	case RoutingAuto:
-		return dhtsearch.Option(k)
+		return n.peers.autoRouting(k)
 	default:
 		return nil // only the members are asked
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -43,6 +44,7 @@ type peerManager struct {
 	originDials  *semaphore.Weighted // see maxOriginDials
 	dialing      sync.Map            // the origins being dialled
 	introduced   introductions
+	network      atomic.Pointer[networkSettings]
 	interfaces   mesh.Interfaces
 	unannounced  announce.Backlog
 	innerLimiter announce.InnerLimiter
@@ -57,8 +59,10 @@ type peerManager struct {
 }
 
 func newPeerManager(c Config, logger *slog.Logger, self peer.ID) *peerManager {
-	return &peerManager{config: c, logger: logger, self: self, changed: make(chan struct{}, 1),
+	p := &peerManager{config: c, logger: logger, self: self, changed: make(chan struct{}, 1),
 		demand: demand{added: make(chan struct{}, 1)}, idleTimeout: ring.IdleTimeout, originDials: semaphore.NewWeighted(maxOriginDials)}
+	p.network.Store(c.networkSettings())
+	return p
 }
 
 // Peer replaces the set of the cluster's nodes. The node stays connected to up to six of them, and

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 
-	kubo "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p-kad-dht/dual"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -16,11 +15,10 @@ func (p *peerManager) keepOutsiders(ctx context.Context, o *openNode) {
 	if !p.config.Public || o.core.DHT == nil {
 		return
 	}
-	_ = o.core.Bootstrapper.Close()                                     // it only cancels a context
-	bootstrap, _ := kubo.ParseBootstrapPeers(p.config.bootstrapPeers()) // Kubo has parsed them
+	_ = o.core.Bootstrapper.Close() // it only cancels a context
 	outsiders.Keeper{Host: o.core.PeerHost, DHT: dualDHT{o.core.DHT}, IsMember: p.isMember, Logger: p.logger,
 		Store: o.core.Repo.Datastore(), Key: core.TempBootstrapPeersKey,
-		Bootstrap: func() []peer.AddrInfo { return bootstrap },
+		Bootstrap: func() []peer.AddrInfo { return p.network.Load().bootstrapNodes },
 		Dial: func(ctx context.Context, node peer.AddrInfo) error {
 			clearBackoff(o, node) // libp2p's grows to five minutes
 			return o.core.PeerHost.Connect(ctx, node)

@@ -20,4 +20,7 @@ type Local struct {
 	// Littered says that the node has new garbage although nothing was unpinned.
 	Littered func()
 	Trees    mfstrees.List
+	// SetNetwork replaces Config.Bootstrap and Config.DelegatedRouters with valid lists, before or during Run.
+	// A node that is not public ignores it.
+	SetNetwork func(bootstrap, routers []string)
 }

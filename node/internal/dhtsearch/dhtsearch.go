@@ -5,32 +5,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 
-	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core/node/libp2p"
 	"github.com/libp2p/go-libp2p-kad-dht/dual"
 	record "github.com/libp2p/go-libp2p-record"
 	"github.com/libp2p/go-libp2p/core/routing"
 	"github.com/multiformats/go-multihash"
 )
-
-// Option returns Kubo's default routing, with a DHT whose searches do not cancel each other.
-func Option(config *kuboconfig.Config) libp2p.RoutingOption {
-	return func(args libp2p.RoutingOptionArgs) (routing.Routing, error) {
-		built, err := libp2p.ConstructDefaultRouting(config, newBoth)(args)
-		if err != nil {
-			return nil, err
-		}
-		routers, ok := built.(composite)
-		if !ok {
-			return nil, fmt.Errorf("the default router of Kubo has the unexpected type %T", built)
-		}
-		return unwrapping{routers}, nil
-	}
-}
 
 // composite has the methods that Kubo looks for in its default router.
 type composite interface {
