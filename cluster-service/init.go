@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/netconf"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
 )
@@ -39,6 +40,7 @@ func initCommand(p program) *cli.Command {
 			}
 			if settings, err := p.settings(c); err == nil { // invalid settings are not reported here; the daemon reports them when it starts
 				p.warnSmallDisks(c, settings.Config)
+				p.notePublic(settings.Config)
 			}
 			fmt.Fprintf(p.out, "peer %s\nin   %s\n\nStart it with: cluster-service daemon%s\n", founded.Identity.ID, founded.Dir, dirHint(c))
 			return nil
@@ -67,6 +69,13 @@ func newPeerFlags(flags ...cli.Flag) []cli.Flag {
 func (p program) warnSmallDisks(c *cli.Context, settings config.Config) {
 	for _, text := range diskmonitor.Preflight(settings, c.String("dir")) {
 		fmt.Fprintln(p.err, "warning:", text)
+	}
+}
+
+// notePublic says so if the new peer is public.
+func (p program) notePublic(settings config.Config) {
+	if settings.IPFSPublic && settings.IPFSNode == "" {
+		fmt.Fprintln(p.err, "note:", netconf.PublicNotice(settings.IPFSSwarm, settings.Network().DelegatedRouters), "before the first start")
 	}
 }
 

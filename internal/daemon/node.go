@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/adopt"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/netconf"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
@@ -30,7 +31,10 @@ import (
 
 // openNode returns the external IPFS node if one is configured, and otherwise the embedded one.
 func (d *Daemon) openNode(contract.Wanted) (Node, error) {
-	if d.opts.Config.IPFSNode == "" {
+	if own := d.opts.Config; own.IPFSNode == "" {
+		if own.IPFSPublic {
+			d.logger.Info(netconf.PublicNotice(own.IPFSSwarm, own.Network().DelegatedRouters))
+		}
 		return d.openEmbeddedNode(d.blockSources)
 	}
 	c, err := externalNodeConfig(d.opts.Config, d.ID())

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
+	"syscall"
 
 	"github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
@@ -25,13 +27,20 @@ func checkSwarmPorts(c config.Config) error {
 		at   []string
 	}{{"cluster.listen", c.ClusterListen}, {"ipfs.swarm", c.IPFSSwarm}} {
 		for _, text := range swarm.at {
-			if err := checkFree(text); err != nil {
+			if err := checkFree(text); err != nil && (swarm.name != "ipfs.swarm" || !lacksIPv6(text, err)) {
 				problems = append(problems, fmt.Errorf("%s: cannot listen on %s: %w; is another peer running? Choose another address with %s",
 					swarm.name, text, err, config.Variable(swarm.name)))
 			}
 		}
 	}
 	return errors.Join(problems...)
+}
+
+// lacksIPv6 reports whether listening on all IPv6 addresses failed because the machine has none. libp2p
+// then uses the other addresses, and fails only if there is none.
+func lacksIPv6(text string, err error) bool {
+	return strings.HasPrefix(text, "/ip6/::/") &&
+		(errors.Is(err, syscall.EAFNOSUPPORT) || errors.Is(err, syscall.EPROTONOSUPPORT) || errors.Is(err, syscall.EADDRNOTAVAIL))
 }
 
 // checkFree briefly listens on a TCP or UDP address. Other addresses are left to libp2p.

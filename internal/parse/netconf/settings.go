@@ -8,6 +8,7 @@ import (
 
 // Settings are described in docs/reference/settings.md.
 type Settings struct {
+	KuboDefaults bool     // a public peer defaults to KuboSwarm, KuboRouter and HTTP retrieval
 	HTTPNetworks []string // IP addresses and ranges; see HTTPRanges
 }
 
