@@ -134,7 +134,10 @@ func (p *Peer) loadOrCreate(ctx context.Context) (datadir.Peer, error) {
 		return own, err
 	}
 	if p.opts.Join == "" {
-		return datadir.Bootstrap(p.opts.Dir)
+		if own, err = datadir.Bootstrap(p.opts.Dir); err == nil {
+			p.settings, err = p.opts.loadSettings() // a new cluster has other defaults
+		}
+		return own, err
 	}
 	token, err := join.ParseToken(p.opts.Join)
 	if err != nil {

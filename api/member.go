@@ -98,6 +98,8 @@ type JoinRequest struct {
 	IPFS       string // ID of the new peer's IPFS node; empty if it has none yet, and from older versions
 	// Inherits asks for JoinReply.Restrictions, which older versions cannot decode.
 	Inherits bool `json:",omitempty" codec:",omitempty"`
+	// InheritsDefaults likewise asks for JoinReply.KuboDefaults.
+	InheritsDefaults bool `json:",omitempty" codec:",omitempty"`
 }
 
 // Validate checks that the request has a peer ID, no empty address, and no oversized field.
@@ -115,6 +117,8 @@ type JoinReply struct {
 	Members   []Member
 	// Restrictions are those that any member has. It is nil unless requested, and from older versions.
 	Restrictions *Restrictions `json:",omitempty" codec:",omitempty"`
+	// KuboDefaults is the member's ipfs.kubo_defaults. It is false unless requested, and from older versions.
+	KuboDefaults bool `json:",omitempty" codec:",omitempty"`
 }
 
 // Standing is a peer's membership status, as reported to it by a member.

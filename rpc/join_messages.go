@@ -31,6 +31,7 @@ type joinMessage struct {
 	Time       time.Time     `json:"time"`
 	IPFS       string        `json:"ipfs,omitempty"`     // older versions reject a message with this field
 	Inherits   bool          `json:"inherits,omitempty"` // likewise
+	Defaults   bool          `json:"defaults,omitempty"` // likewise
 }
 
 type memberMessage struct {
@@ -45,7 +46,8 @@ type memberMessage struct {
 type admittedMessage struct {
 	ClusterID    string            `json:"cluster"`
 	Members      []memberMessage   `json:"members"`
-	Restrictions *api.Restrictions `json:"restrictions,omitempty"` // only if the request has Inherits
+	Restrictions *api.Restrictions `json:"restrictions,omitempty"`  // only if the request has Inherits
+	KuboDefaults bool              `json:"kubo_defaults,omitempty"` // only if the request has Defaults
 }
 
 type standingMessage struct {
@@ -55,13 +57,13 @@ type standingMessage struct {
 
 func newJoinMessage(r api.JoinRequest) *joinMessage {
 	return &joinMessage{Credential: r.Credential, ClusterID: r.ClusterID, Member: newMemberMessage(r.Member),
-		Version: r.Version, Protocol: r.Protocol, Time: r.Time, IPFS: r.IPFS, Inherits: r.Inherits}
+		Version: r.Version, Protocol: r.Protocol, Time: r.Time, IPFS: r.IPFS, Inherits: r.Inherits, Defaults: r.InheritsDefaults}
 }
 
 func (m *joinMessage) request() (api.JoinRequest, error) {
 	member, err := m.Member.member()
 	r := api.JoinRequest{Credential: m.Credential, ClusterID: m.ClusterID, Member: member,
-		Version: m.Version, Protocol: m.Protocol, Time: m.Time, IPFS: m.IPFS, Inherits: m.Inherits}
+		Version: m.Version, Protocol: m.Protocol, Time: m.Time, IPFS: m.IPFS, Inherits: m.Inherits, InheritsDefaults: m.Defaults}
 	if err == nil {
 		err = r.Validate()
 	}
@@ -92,7 +94,8 @@ func newJoinResponse(r Reply[api.JoinReply]) joinResponse {
 	if r.Err != nil {
 		return joinResponse{Error: r.Err}
 	}
-	out := &admittedMessage{ClusterID: r.Value.ClusterID, Members: []memberMessage{}, Restrictions: r.Value.Restrictions}
+	out := &admittedMessage{ClusterID: r.Value.ClusterID, Members: []memberMessage{}, Restrictions: r.Value.Restrictions,
+		KuboDefaults: r.Value.KuboDefaults}
 	for _, m := range r.Value.Members {
 		out.Members = append(out.Members, newMemberMessage(m))
 	}
@@ -110,7 +113,7 @@ func (a joinResponse) into(out any) error {
 		if a.Join == nil {
 			return errors.New("the join protocol response has neither an error nor the requested result")
 		}
-		out.Value.ClusterID, out.Value.Restrictions = a.Join.ClusterID, a.Join.Restrictions
+		out.Value.ClusterID, out.Value.Restrictions, out.Value.KuboDefaults = a.Join.ClusterID, a.Join.Restrictions, a.Join.KuboDefaults
 		for _, m := range a.Join.Members {
 			member, err := m.member()
 			if err != nil {

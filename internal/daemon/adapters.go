@@ -47,6 +47,7 @@ type joinHandler struct {
 	leaderless   func(peer.ID) // records that the caller has no leader, which is why peers call Standing
 	restrictions func() api.Restrictions
 	checkJoin    func(context.Context, api.JoinRequest) error
+	kuboDefaults bool
 }
 
 func (j joinHandler) Join(ctx context.Context, request api.JoinRequest) (api.JoinReply, error) {
@@ -56,6 +57,7 @@ func (j joinHandler) Join(ctx context.Context, request api.JoinRequest) (api.Joi
 	reply, err := j.Joiner.Join(ctx, request)
 	if err == nil && request.Inherits {
 		reply.Restrictions = new(j.restrictions())
+		reply.KuboDefaults = j.kuboDefaults && request.InheritsDefaults
 	}
 	return reply, err
 }

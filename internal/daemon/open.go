@@ -364,7 +364,7 @@ func (d *Daemon) serveRPC(events rpc.Events, warnings drainwarning.Checker, read
 	addrsOf := func(id peer.ID) api.Member { return swarm.ConnectedAddrs(d.host, d.trust, id) }
 	return d.seams.RPC(rpc.Services{
 		Cluster: clusterHandler{d.cluster.AsLeader(), d.cluster, addrsOf, d.checkCredential},
-		Joiner:  joinHandler{d.cluster, d.monitor.Leaderless, d.access().Strictest, d.checkCredential},
+		Joiner:  joinHandler{d.cluster, d.monitor.Leaderless, d.access().Strictest, d.checkCredential, d.opts.Config.IPFSNetwork.KuboDefaults},
 		Tracker: d.cluster,
 		Monitor: d.monitor,
 		Node:    nodeHandler{d.cluster, blocktransfer.Server{Store: d.node}, warnings, keyMover{d}, d.node},

@@ -134,7 +134,7 @@ func (e candidate) enter(ctx context.Context, bootstraps bool) (datadir.ClusterI
 			e.logger.Info("bootstrapping the cluster", "id", e.identity.ID)
 			info := datadir.NewClusterInfo()
 			info.Secret = e.deployment.Secret.swarmKey()
-			return info, nil
+			return info, datadir.SaveKuboDefaults(e.dir, true)
 		case errors.Is(err, swarm.ErrHandshake):
 			if errors.Is(err, swarm.ErrWrongSecret) {
 				other++

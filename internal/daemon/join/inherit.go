@@ -21,9 +21,12 @@ import (
 // inspectTimeout bounds each of the two steps in which allPublic examines a member.
 const inspectTimeout = 5 * time.Second
 
-// inherit records in dir the restrictions of the cluster that has just admitted h. A member of an
+// inherit records in dir the defaults and restrictions of the cluster that has just admitted h. A member of an
 // earlier release does not name them. Its cluster counts as private unless it is seen to be public.
 func inherit(ctx context.Context, dir string, h host.Host, c config.Config, reply api.JoinReply) error {
+	if err := datadir.SaveKuboDefaults(dir, reply.KuboDefaults); err != nil {
+		return err
+	}
 	if reply.Restrictions != nil {
 		return datadir.SaveInherited(dir, *reply.Restrictions)
 	}

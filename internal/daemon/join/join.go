@@ -76,7 +76,8 @@ func openSwarm(identity datadir.Identity, secret []byte, c config.Config, versio
 func newJoinRequest(h host.Host, identity datadir.Identity, c config.Config, version api.Version, credential string) (api.JoinRequest, error) {
 	addresses, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: identity.ID, Addrs: h.Addrs()})
 	addresses = addresses[:min(len(addresses), api.MaxMemberAddresses)]
-	return api.JoinRequest{Credential: credential, Version: version.Version, Protocol: api.RPCProtocol, Time: time.Now(), Inherits: true,
+	return api.JoinRequest{Credential: credential, Version: version.Version, Protocol: api.RPCProtocol, Time: time.Now(),
+		Inherits: true, InheritsDefaults: true,
 		Member: api.Member{ID: identity.ID, Name: c.PeerName, Addresses: addresses, CommandVersion: state.CommandVersion}}, err
 }
 
@@ -171,8 +172,12 @@ func callMember(ctx context.Context, client *rpc.Client, member peer.ID, request
 	defer cancel()
 	for {
 		reply, err := client.AskToJoin(ctx, member, request)
+		if api.CodeOf(err) == api.CodeInvalid && request.InheritsDefaults {
+			request.InheritsDefaults = false // older members reject this field
+			continue
+		}
 		if api.CodeOf(err) == api.CodeInvalid && request.Inherits {
-			request.Inherits = false // older members reject this field
+			request.Inherits = false // likewise
 			continue
 		}
 		if api.CodeOf(err) == api.CodeInvalid && request.IPFS != "" {

@@ -69,7 +69,7 @@ func ownKeys(own config.Config, sources map[string]string) map[string]string {
 		// An empty list of users opens the APIs, so it wins only if it is declared to be intended.
 		case source != "" && source != "default" && (r.key != UsersKey || len(own.Users) > 0 || slices.Contains(own.MayDiffer, UsersKey)):
 			found[r.key] = source
-		case shown(lines[r.key]) != shown(defaults[r.key]):
+		case source != "default" && shown(lines[r.key]) != shown(defaults[r.key]): // a data directory can have other defaults
 			found[r.key] = "set on the peer"
 		case r.key == UsersKey && own.ClientCA != "":
 			found[r.key] = "http.client_ca admits only certificates without http.cluster_users"

@@ -27,6 +27,9 @@ func Bootstrap(dir string) (Peer, error) {
 		return Peer{}, err
 	}
 	identity, err := EnsureIdentity(dir)
+	if err == nil {
+		err = SaveKuboDefaults(dir, true)
+	}
 	if err != nil {
 		return Peer{}, err
 	}

@@ -35,6 +35,9 @@ func LoadSettings(dir string, environment func(string) (string, bool), flags map
 	if err == nil {
 		err = settings.Inherit(inherited, filepath.Join(dir, inheritedFile))
 	}
+	if err == nil {
+		err = applyKuboDefaults(dir, &settings)
+	}
 	return settings, err
 }
 
