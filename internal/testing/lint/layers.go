@@ -261,9 +261,9 @@ type confinement struct {
 var confinements = []confinement{
 	{path: "github.com/ipfs/kubo", to: []string{"node", "adder"}, why: "the IPFS node is behind interfaces"},
 	{path: "github.com/ipfs/boxo", to: []string{"node", "adder", "internal/content", "internal/denylist", "internal/apps/follow", "internal/apps/naming",
-		"internal/shard/build", "internal/nodeseam", "internal/testing/simnode", "internal/testing/model"}, why: "the IPFS node is behind interfaces"},
+		"internal/shard/build", "internal/nodeseam", "internal/testing/simnode", "internal/testing/model", "test/internal/fixture"}, why: "the IPFS node is behind interfaces"},
 	{path: "github.com/libp2p/go-libp2p", exact: true, why: "only these create a libp2p host",
-		to: []string{"node", "internal/p2p/swarm", "internal/http/httpserver"}},
+		to: []string{"node", "internal/p2p/swarm", "internal/http/httpserver", "test/internal/fixture"}},
 	{path: "github.com/libp2p/go-libp2p/core/host", why: "only transports use a host",
 		to: []string{"node", "rpc", "consensus/libp2ptransport", "internal/daemon", "internal/daemon/join", "internal/p2p/swarm", "internal/http/httpserver",
 			"internal/nodeseam", "internal/p2p/mesh", "internal/testing/simnode"}},
