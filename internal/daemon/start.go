@@ -42,6 +42,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 		return err
 	}
 	d.mfsHistory.List = d.localNode.Trees
+	d.settings.FollowNetwork(d.localNode.SetNetwork)
 	d.alertSources = append(d.alertSources, d.node.Conditions, d.mfsHistory.Conditions)
 	if err := d.openRescue(); err != nil {
 		return err

@@ -130,3 +130,32 @@ func (c *releasedConfig) checkClosed(p *testPeer) {
 		}
 	}
 }
+
+// A peer that is rolled back loads and changes the settings although it does not know the keys of the public
+// network, and keeps those for the next upgrade.
+func TestReleaseKeepsNetworkSettings(t *testing.T) {
+	t.Parallel()
+	const router = "http://127.0.0.1:1"
+	old := releaseProgram(t, configRelease, "cluster-service")
+	p := newPeerOf(t, configRelease, workDir(t), "peer")
+	p.env[holdVersion] = "true"
+	p.startReady()
+	set := func(values ...string) {
+		t.Helper()
+		eventually(t, startTime, "config set", func(context.Context) error {
+			_, _, err := p.ctl(startTime, append([]string{"config", "set"}, values...)...)
+			return err
+		})
+	}
+	set("replication.max=3")
+	p.restartWith("")
+	set("ipfs.bootstrap=auto", "ipfs.delegated_routers="+router)
+	p.restartWith(old)
+	set("replication.max=4")
+	p.restartWith("")
+	for key, want := range map[string]string{"ipfs.delegated_routers": router, "replication.max": "4"} {
+		if got := strings.TrimSpace(p.mustCtl(startTime, "config", "get", key)); got != want {
+			t.Errorf("%s is %q, want %q", key, got, want)
+		}
+	}
+}

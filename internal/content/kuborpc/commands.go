@@ -38,7 +38,7 @@ func Names() []string { return slices.Sorted(maps.Keys(commands)) }
 // Reasons for refusing a command. Each names an alternative.
 const (
 	noConfig    = "the peer generates the node's config from its settings; 'cluster-service config show' lists them"
-	noBootstrap = "set ipfs.bootstrap in service.json to change the bootstrap list; " +
+	noBootstrap = "to change the bootstrap list, set ipfs.bootstrap in service.json or with 'cluster-ctl config set'; " +
 		"'ipfs swarm connect' connects until the next restart"
 	noPeering = "set ipfs.peering in service.json for permanent connections; 'ipfs swarm connect' connects until the next restart"
 	noFilters = "a filter could cut this node off from its cluster; use a firewall, or the settings ipfs.public and ipfs.admit"

@@ -22,6 +22,21 @@ func (s *Settings) SetUsersMarker(marker UsersMarker) {
 	s.combine()
 }
 
+// FollowNetwork passes the bootstrap list and the routers in use to apply: now, and after each change of any setting.
+func (s *Settings) FollowNetwork(apply func(bootstrap, routers []string)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.applyNetwork = apply
+	s.publishNetwork(s.Combined())
+}
+
+func (s *Settings) publishNetwork(c *settings.Combined) {
+	if s.applyNetwork != nil {
+		used := c.Config.Network()
+		s.applyNetwork(used.Bootstrap, used.DelegatedRouters)
+	}
+}
+
 // Combined returns the settings in use, including the cluster-wide ones. It takes no lock.
 func (s *Settings) Combined() *settings.Combined { return s.combined.Load() }
 
@@ -83,5 +98,6 @@ func (s *Settings) publish(next *settings.Combined) {
 			s.logger.Warn("cannot record whether this peer uses the cluster's users; check the data directory", "err", err)
 		}
 	}
+	s.publishNetwork(next)
 	s.combined.Store(next)
 }

@@ -37,6 +37,8 @@ type Settings struct {
 	guard       *auth.Authenticator     // nil until the APIs listen
 	certificate *httpserver.Certificate // nil without TLS
 	err         error                   // error of the last reload
+
+	applyNetwork func(bootstrap, routers []string) // nil without an embedded node
 }
 
 // New returns the settings of a peer that starts with c. sources says where each value came from,

@@ -11,8 +11,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// maxOriginsBytes limits one list of origins, because every peer keeps those of all namespaces in memory.
-const maxOriginsBytes = 4 << 10
+// maxListBytes limits a list of origins, because every peer keeps those of all namespaces in memory, and a list of
+// outside nodes or services, because a peer contacts them all at once.
+const maxListBytes = 4 << 10
 
 func invalid(format string, args ...any) error { return api.Errorf(api.CodeInvalid, format, args...) }
 
@@ -33,6 +34,9 @@ func (v Values) changed(namespace string, change api.SettingsChange) (next Value
 		next[key] = strings.Join(syntax.List(strings.ReplaceAll(text, "\n", ",")), ",")
 		if next[key] == "" {
 			return nil, invalid("%s: the value is empty; use 'cluster-ctl config unset' to remove a setting", key)
+		}
+		if size := len(next[key]); size > maxListBytes && (isOrigins(key) || isPublic(key)) {
+			return nil, invalid("%s: the list has %d bytes; use at most %d", key, size, maxListBytes)
 		}
 		if isOrigins(key) {
 			if err := checkOrigins(key, next[key]); err != nil {
@@ -81,9 +85,6 @@ func checkKeys(namespace string, keys []string) error {
 
 // checkOrigins refuses what a peer's own settings accept, but no browser sends or is too dangerous for all peers.
 func checkOrigins(key, list string) error {
-	if len(list) > maxOriginsBytes {
-		return invalid("%s: the list has %d bytes; use at most %d", key, len(list), maxOriginsBytes)
-	}
 	for _, origin := range syntax.List(list) {
 		switch scheme, _, _ := strings.Cut(origin, ":"); {
 		case strings.Contains(origin, "*"):

@@ -30,7 +30,7 @@ type Combined struct {
 func Combine(own config.Config, sources map[string]string, stored Stored) *Combined {
 	c := &Combined{Config: own, stored: stored, lines: linesOf(own), overrides: map[string]drift.Override{}, conflicts: map[string]error{}}
 	reasons := ownKeys(own, sources)
-	wanted := slices.DeleteFunc(slices.Clone(table), func(r row) bool { return stored.values[r.key] == "" || reasons[r.key] != "" })
+	wanted := slices.DeleteFunc(rowsFor(own), func(r row) bool { return stored.values[r.key] == "" || reasons[r.key] != "" })
 	for _, r := range wanted {
 		next := c.Config
 		for _, other := range wanted {
@@ -63,7 +63,7 @@ func Combine(own config.Config, sources map[string]string, stored Stored) *Combi
 // ownKeys returns the source of each cluster-wide setting that a peer sets itself, even to the default.
 func ownKeys(own config.Config, sources map[string]string) map[string]string {
 	found, lines, defaults := map[string]string{}, linesOf(own), linesOf(config.New())
-	for _, r := range table {
+	for _, r := range rowsFor(own) {
 		switch source := sources[r.key]; {
 		case r.key == UsersKey && len(own.Users) == 0 && NeedsClusterUsers(own):
 		// An empty list of users opens the APIs, so it wins only if it is declared to be intended.

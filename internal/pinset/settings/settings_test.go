@@ -113,6 +113,9 @@ func TestInvalidChangeChangesNothing(t *testing.T) {
 		{"", `{"set":{"ipfsproxy.origins":"*"}}`, "wildcards"},
 		{"", `{"set":{"ipfs.gateway_urls":"http://a.example"}}`, "use https"},
 		{"", `{"set":{"ipfs.gateway_urls":"https://a.example,https://dweb.example"}}`, "redirects to subdomains"},
+		{"", `{"set":{"ipfs.bootstrap":"/ip4/192.0.2.1/tcp/4001"}}`, "peer ID"},
+		{"", `{"set":{"ipfs.delegated_routers":"https://ann:hunter2@a.example"}}`, "user or password"},
+		{"", `{"set":{"ipfs.delegated_routers":"` + strings.Repeat("https://a.example,", 300) + `"}}`, "use at most 4096"},
 		{"", `{"set":{"replication.min":"4","replication.max":"4"}}`, "add peers first"},
 		{"", `{"set":{"http.users":""}}`, "no users"},
 		{"", `{"set":{"http.users":"{}"}}`, "no user would be left"},
@@ -242,4 +245,25 @@ func FuzzChange(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestOnlyPublicPeersUseTheClustersNetwork(t *testing.T) {
+	const seedID = "12D3KooWEks2S21Gd4MYnSnHgm2A4LE3Qj6HHYVeDQTErssuhrwe"
+	const seed = "/ip4/192.0.2.1/tcp/4001/p2p/" + seedID
+	w := newWorld(t, "")
+	must(w.change("", `{"set":{"ipfs.bootstrap":"`+seed+`","ipfs.delegated_routers":"https://router.example"}}`))
+	for own, want := range map[string]string{
+		"":                                       "[" + seed + "] [https://router.example] []",
+		"ipfs.bootstrap=":                        "[] [https://router.example] [settings_differ:ipfs.bootstrap]",
+		"ipfs.delegated_routers=":                "[" + seed + "] [] [settings_differ:ipfs.delegated_routers]",
+		"ipfs.public=false":                      "[] [] []",
+		"ipfs.public=false ipfs.admit=" + seedID: "[] [] []",
+		"ipfs.node=http://127.0.0.1:5001":        "[] [] []",
+
+		"ipfs.public=false ipfs.admit=" + seedID + " ipfs.bootstrap=" + seed: "[" + seed + "] [] []",
+	} {
+		w.peers[0] = own
+		used := w.combined(own).Config.Network()
+		same(t, own, fmt.Sprint(used.Bootstrap, used.DelegatedRouters, w.alerts()), want)
+	}
 }

@@ -25,6 +25,8 @@ type row struct {
 	needs string
 	// approach, if not nil, comes as close to a value as the peer's own settings allow, if these conflict with it.
 	approach func(to *config.Config)
+	// public marks a list of outside nodes or services, which only a public peer takes from the cluster.
+	public bool
 }
 
 var table = []row{
@@ -36,10 +38,21 @@ var table = []row{
 	{key: "pinsvc.origins", assign: func(to, from *config.Config) { to.PinsvcOrigins = from.PinsvcOrigins }},
 	{key: "ipfsproxy.origins", assign: func(to, from *config.Config) { to.ProxyOrigins = from.ProxyOrigins }},
 	{key: gatewayURLsKey, assign: func(to, from *config.Config) { to.GatewayURLs = from.GatewayURLs }},
+	{key: "ipfs.bootstrap", public: true, assign: func(to, from *config.Config) { to.IPFSBootstrap = from.IPFSBootstrap }},
+	{key: "ipfs.delegated_routers", public: true, assign: func(to, from *config.Config) { to.IPFSDelegatedRouters = from.IPFSDelegatedRouters }},
 	{key: "repair.bytes_per_second", assign: func(to, from *config.Config) { to.RepairBytes = from.RepairBytes }},
 	{key: "repair.pins_per_second", assign: func(to, from *config.Config) { to.RepairRate = from.RepairRate }},
 	{key: "repair.below_min_grace", needs: "repair.below_max_grace", assign: func(to, from *config.Config) { to.BelowMinGrace = from.BelowMinGrace }},
 	{key: "repair.below_max_grace", needs: "repair.below_min_grace", assign: func(to, from *config.Config) { to.BelowMaxGrace = from.BelowMaxGrace }},
+}
+
+// rowsFor returns the settings that a peer can take from the cluster.
+func rowsFor(own config.Config) []row {
+	return slices.DeleteFunc(slices.Clone(table), func(r row) bool { return r.public && (!own.IPFSPublic || own.IPFSNode != "") })
+}
+
+func isPublic(key string) bool {
+	return slices.ContainsFunc(table, func(r row) bool { return r.key == key && r.public })
 }
 
 func isOrigins(key string) bool { return strings.HasSuffix(key, ".origins") }
