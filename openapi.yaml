@@ -11833,6 +11833,20 @@ components:
         - blocks
         - bytes
       type: object
+    Announcements:
+      properties:
+        current:
+          description: estimates how many of them are announced and not overdue. It is 0 while the peer cannot announce
+          minimum: 0
+          type: integer
+        total:
+          description: CIDs that ipfs.provide selects
+          minimum: 0
+          type: integer
+      required:
+        - total
+        - current
+      type: object
     AuditRecord:
       properties:
         action:
@@ -12903,7 +12917,7 @@ components:
           description: the details
           type: string
         name:
-          description: the name of an alert, or one of unresponsive, unreported, no_quorum, pin_errors, removed_holders and webhooks
+          description: the name of an alert, or one of unresponsive, unreported, no_quorum, pin_errors, removed_holders, no_public_access and webhooks
           type: string
         peer:
           description: absent if the problem concerns the cluster
@@ -14126,6 +14140,33 @@ components:
       required:
         - cid
         - data
+      type: object
+    PublicPeer:
+      properties:
+        announcements:
+          $ref: '#/components/schemas/Announcements'
+          description: absent for the first seconds after a start
+        detail:
+          description: the evidence
+          type: string
+        peer:
+          description: the cluster peer
+          type: string
+        peername:
+          description: name of that peer
+          type: string
+        reachability:
+          description: reachable, relayed, unreachable, unknown or disconnected
+          type: string
+        remedy:
+          description: what the operator can do; absent if nothing is needed
+          type: string
+        since:
+          description: when that state began, by the peer's clock
+          format: date-time
+          type: string
+      required:
+        - reachability
       type: object
     Publication:
       properties:
@@ -15449,6 +15490,11 @@ components:
           description: worst first; empty only if the cluster is healthy
           items:
             $ref: '#/components/schemas/HealthProblem'
+          type: array
+        public:
+          description: says of each public peer whether outside nodes can reach it, and how much it has announced. It omits peers that are down, have an external node, listen only on loopback or run an earlier release
+          items:
+            $ref: '#/components/schemas/PublicPeer'
           type: array
         status:
           description: 'healthy, unknown, degraded or critical: the worst status of the problems'

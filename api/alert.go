@@ -112,6 +112,9 @@ const (
 	AlertLink          = "link"            // the peer cannot reach another peer that is up
 	AlertNoPublicPeers = "no_public_peers" // a public peer's IPFS node has no connection outside the cluster
 
+	AlertPublicUnreachable = "public_unreachable" // outside nodes cannot dial a public peer's IPFS node directly
+	AlertUnannounced       = "unannounced"        // most of a public peer's content is not announced to the public DHT
+
 	AlertSick        = "sick"          // the peer is up, but its disk, links or log are far slower than the others'
 	AlertSpread      = "spread"        // the voters or pins, as the subject says, depend on one zone although they need not
 	AlertTooFewPeers = "too_few_peers" // the cluster has fewer peers than the default minimum of replicas

@@ -77,6 +77,12 @@ type PeerReport struct {
 	SwarmKey string `json:",omitempty" codec:",omitempty"`
 	// Vitals are what the leader needs to decide whether the peer is sick. They are zero from older versions.
 	Vitals Vitals `json:",omitzero" codec:",omitempty"`
+	// Public is what the public network sees of the peer's node, without Peer and PeerName. It is nil if the node is
+	// private, external or on loopback, and from older versions.
+	Public *PublicPeer `json:",omitempty" codec:",omitempty"`
+	// Notices lists further conditions that leave the cluster healthy. In Conditions, older versions would count
+	// them as problems.
+	Notices []Condition `json:",omitempty" codec:",omitempty"`
 	// Has is the version of the leader's view that the peer has, so that the reply can omit what has not
 	// changed. It is nil from older versions, and in a PeerView.
 	Has *ViewVersion `json:",omitempty"`

@@ -34,6 +34,9 @@ type Verdict struct {
 	// Zones says what the loss of each zone would do. It is absent if all peers are in one zone, or if the leader has
 	// not answered. It does not affect Status; the alert spread does.
 	Zones []ZoneLoss `json:"zones,omitempty"`
+	// Public says of each public peer whether outside nodes can reach it, and how much it has announced. It omits
+	// peers that are down, have an external node, listen only on loopback or run an earlier release.
+	Public []PublicPeer `json:"public,omitempty"`
 }
 
 // Healthy reports whether the cluster is known to have no problem.
@@ -42,7 +45,7 @@ func (v Verdict) Healthy() bool { return v.Status == HealthHealthy }
 // HealthProblem is one reason why the cluster is not healthy.
 type HealthProblem struct {
 	// Name is the name of an alert, or one of unresponsive, unreported, no_quorum, pin_errors,
-	// removed_holders and webhooks.
+	// removed_holders, no_public_access and webhooks.
 	Name     string       `json:"name"`
 	Status   HealthStatus `json:"status"`             // unknown, degraded or critical
 	Peer     peer.ID      `json:"peer,omitempty"`     // absent if the problem concerns the cluster
@@ -55,12 +58,13 @@ type HealthProblem struct {
 
 // Names of the health problems that are not alerts.
 const (
-	ProblemUnresponsive   = "unresponsive"    // a peer does not answer or report, and is not marked down yet
-	ProblemUnreported     = "unreported"      // there is no current report of a peer
-	ProblemNoQuorum       = "no_quorum"       // the leader did not confirm that it has a quorum
-	ProblemPinErrors      = "pin_errors"      // replicas have the status pin_error
-	ProblemRemovedHolders = "removed_holders" // replicas are still allocated to removed peers
-	ProblemWebhooks       = "webhooks"        // webhooks of tenants are failing
+	ProblemUnresponsive   = "unresponsive"     // a peer does not answer or report, and is not marked down yet
+	ProblemUnreported     = "unreported"       // there is no current report of a peer
+	ProblemNoQuorum       = "no_quorum"        // the leader did not confirm that it has a quorum
+	ProblemPinErrors      = "pin_errors"       // replicas have the status pin_error
+	ProblemRemovedHolders = "removed_holders"  // replicas are still allocated to removed peers
+	ProblemNoPublicAccess = "no_public_access" // all peers are public, and outside nodes can reach none
+	ProblemWebhooks       = "webhooks"         // webhooks of tenants are failing
 )
 
 // Activity is work in progress, such as a repair or a drain.

@@ -58,6 +58,7 @@ func (storedContent) Overview(context.Context, api.HistoryRange) (api.Overview, 
 
 func (storedContent) CheckHealth(context.Context) (api.Verdict, error) {
 	return api.Verdict{Status: api.HealthDegraded, Summary: hostileText,
+		Public:     []api.PublicPeer{{PeerName: hostileText, Reachability: api.Reachability(hostileText), Detail: hostileText, Remedy: hostileText}},
 		Zones:      []api.ZoneLoss{{Zone: hostileText, Remedy: hostileText}, {Zone: "zone=b", WritesContinue: true, UnreadablePins: new(uint64(3))}},
 		Problems:   []api.HealthProblem{{Status: api.HealthDegraded, Summary: hostileText, Message: hostileText, Remedy: hostileText}},
 		Activities: []api.Activity{{Summary: hostileText, Waiting: []string{hostileText}}}}, nil

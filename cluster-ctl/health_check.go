@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -17,7 +19,8 @@ func checkCommand(p *program) *cli.Command {
 		Description: "The contacted peer calls all others and answers within three seconds, also without a leader. The verdict is " +
 			"healthy, degraded, critical or unknown. It is followed by each problem with its remedy, and by what the cluster is doing. " +
 			"Failures that only tenants can fix, such as pins over quota, are listed apart and leave the cluster healthy. " +
-			"With several zones, it also says what the loss of each would do.\n\n" +
+			"With several zones, it also says what the loss of each would do. " +
+			"For each public peer, it says whether outside nodes can reach it and how much of its content is announced.\n\n" +
 			"Exit codes: 0 healthy; 1 unreachable; 2 not healthy, or the request was refused.",
 		Action: func(c *cli.Context) error {
 			verdict, err := p.cluster.CheckHealth(c.Context)
@@ -44,6 +47,7 @@ func writeVerdict(w io.Writer, verdict api.Verdict) {
 		writeProblem(w, "notice", notice)
 	}
 	writeZones(w, verdict.Zones)
+	writePublic(w, verdict)
 	if len(verdict.Activities) > 0 {
 		fmt.Fprintln(w, "\nIn progress:")
 	}
@@ -76,6 +80,27 @@ func writeZones(w io.Writer, zones []api.ZoneLoss) {
 		fmt.Fprintf(w, "  %s: %s; unreadable pins: %s\n", show.Sentence(zone.Zone), writes, pins)
 		if zone.Remedy != "" {
 			fmt.Fprintf(w, "    > %s\n", show.Sentence(zone.Remedy))
+		}
+	}
+}
+
+func writePublic(w io.Writer, verdict api.Verdict) {
+	if len(verdict.Public) > 0 {
+		fmt.Fprintln(w, "\nPublic network:")
+	}
+	for _, p := range verdict.Public {
+		fmt.Fprintf(w, "  %s: %s", show.Sentence(cmp.Or(p.PeerName, p.Peer.String())), show.Sentence(string(p.Reachability)))
+		if a := p.Announcements; a != nil {
+			fmt.Fprintf(w, "; announced CIDs: %d of %d", a.Current, a.Total)
+		}
+		fmt.Fprintln(w)
+		if slices.ContainsFunc(verdict.Notices, func(n api.HealthProblem) bool { return n.Peer == p.Peer && n.Message == p.Detail }) {
+			continue // printed above
+		}
+		for _, note := range []string{p.Detail, p.Remedy} {
+			if note != "" {
+				fmt.Fprintf(w, "    > %s\n", show.Sentence(note))
+			}
 		}
 	}
 }

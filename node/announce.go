@@ -145,9 +145,11 @@ func (p *peerManager) announceOverflow(ctx context.Context, o *openNode) {
 }
 
 func (p *peerManager) newOverflow(o *openNode) *announce.Overflow {
-	isMember := func(id peer.ID) bool {
-		_, member := p.memberSet()[id]
-		return member
-	}
-	return announce.NewOverflow(o.core, p.config.ProvideInterval, isMember, p.logger)
+	return announce.NewOverflow(o.core, p.config.ProvideInterval, p.inCluster, p.visibility.NoteProgress, p.logger)
+}
+
+// inCluster reports whether id is the node of another member.
+func (p *peerManager) inCluster(id peer.ID) bool {
+	_, member := p.memberSet()[id]
+	return member
 }

@@ -48,6 +48,7 @@ type peerManager struct {
 	interfaces   mesh.Interfaces
 	unannounced  announce.Backlog
 	innerLimiter announce.InnerLimiter
+	visibility   announce.Visibility
 	reach        announce.Reach     // only run uses it
 	takedowns    announce.Takedowns // likewise
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
+	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 )
 
 type counters struct {
@@ -78,6 +79,15 @@ func (n *Node) Conditions() []api.Condition {
 		out = append(out, n.offline.conditions(o.core.PeerHost.Network().Peers(), n.peers.memberSet())...)
 	}
 	return append(out, n.gc.conditions()...)
+}
+
+// publicState implements nodeseam.Local.Public.
+func (n *Node) publicState() (*api.PublicPeer, []api.Condition) {
+	o := n.ops.current()
+	if o == nil || !n.config.Public || n.config.onLoopback() || o.core.DHT == nil {
+		return nil, nil
+	}
+	return n.peers.visibility.Update(announce.Gather(o.core, n.peers.inCluster), n.config.Wall())
 }
 
 // Damaged lists the corrupt or lost blocks, including those found in earlier runs, that have not

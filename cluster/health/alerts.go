@@ -116,6 +116,10 @@ func (c *Health) conditionsOf(view api.PeerView) (out []api.Condition) {
 		}
 		out = append(out, one)
 	}
+	offline := slices.ContainsFunc(report.Conditions, func(c api.Condition) bool { return c.Name == api.AlertNoPublicPeers })
+	if !offline { // that alert is the cause of the notices about the public network
+		out = append(out, report.Notices...)
+	}
 	return out
 }
 

@@ -158,6 +158,7 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 	drain := api.Drain{Draining: true, Problems: []api.DrainProblem{{Cid: testCid(0), Error: name}}, Warnings: []string{name}}
 	overview := api.Overview{Capacity: api.Capacity{UsedBytes: n, FreeBytes: n}, Replicas: api.ReplicaCounts{Pinned: 1e6, Failed: 1},
 		Health: api.Verdict{Status: api.HealthCritical, Summary: name, Activities: []api.Activity{{Summary: name, Waiting: []string{name}}},
+			Public:   []api.PublicPeer{{PeerName: name, Reachability: api.ReachabilityNone, Remedy: name, Announcements: &api.Announcements{Total: n}}, {Peer: testPeer(1)}},
 			Zones:    []api.ZoneLoss{{Zone: name, Remedy: name}, {Zone: "zone=b", WritesContinue: true, UnreadablePins: new(uint64(3))}},
 			Problems: []api.HealthProblem{{Peer: testPeer(0), Summary: name, Message: name, Remedy: "run 'cluster-ctl " + name, Since: now}}},
 		Repair: &api.Repair{Sources: []api.RepairSource{{Reason: api.RepairLost, PinsLeft: &n, SecondsLeft: &seconds}}},

@@ -35,7 +35,7 @@ func (s *snapshot) verdict(found probes) api.Verdict {
 			problems = append(problems, s.alertProblem(alert))
 		}
 	}
-	problems = slices.Concat(s.leaderProblems(found), problems, s.replicaProblems())
+	problems = slices.Concat(s.leaderProblems(found), problems, s.replicaProblems(), s.publicProblems())
 	problems = append(problems, s.unconfirmedAlerts(problems)...)
 	if len(problems) == 0 {
 		problems = s.uncountedZones(found)
@@ -49,11 +49,11 @@ func (s *snapshot) verdict(found probes) api.Verdict {
 	})
 	if len(problems) == 0 {
 		return api.Verdict{Status: api.HealthHealthy, Problems: []api.HealthProblem{}, Activities: s.activities(found), TenantProblems: s.tenantProblems(found),
-			Notices: s.notices(), Zones: s.zones(),
+			Notices: s.notices(), Zones: s.zones(), Public: s.publicPeers(),
 			Summary: fmt.Sprintf("The cluster is healthy: %s up, with %s.", count(uint64(len(s.Peers)), "peer is", "peers are"), count(s.Pins, "pin", "pins"))}
 	}
 	return api.Verdict{Status: problems[0].Status, Summary: summarize(problems), Problems: problems, Activities: s.activities(found),
-		TenantProblems: s.tenantProblems(found), Notices: s.notices(), Zones: s.zones()}
+		TenantProblems: s.tenantProblems(found), Notices: s.notices(), Zones: s.zones(), Public: s.publicPeers()}
 }
 
 // summarize returns a sentence that names the worst problem and counts the others.

@@ -48,7 +48,7 @@ var (
 	drain      part[Drain]      = func(s Snapshot) *Drain { return s.Drain }
 )
 
-var metricDefs = slices.Concat(raftDefs, pinDefs, eventDefs, webhookDefs, backupDefs, workerDefs, nodeDefs, diskDefs, zoneDefs, readCacheDefs, servedDefs, otherDefs)
+var metricDefs = slices.Concat(raftDefs, pinDefs, eventDefs, webhookDefs, backupDefs, workerDefs, nodeDefs, publicDefs, diskDefs, zoneDefs, readCacheDefs, servedDefs, otherDefs)
 
 var raftDefs = []metricDef{
 	{"holdfast_raft_state", gauge, "1 for this peer's current Raft state: follower, candidate, leader or shutdown.", []string{"state"}, raft.each(readState)},

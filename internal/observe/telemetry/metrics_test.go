@@ -28,7 +28,8 @@ func full() Snapshot {
 		Served:  func(each func(string, string, uint64)) { each("acme", "link", 7) },
 		Workers: []api.Worker{{Name: "backups", State: api.WorkerFailing, LastSuccess: time.Unix(5, 0)}},
 		Tracker: &Tracker{TenantPins: map[api.TrackerStatus]uint64{api.StatusPinError: 0}, Pins: map[api.TrackerStatus]uint64{api.StatusPinned: 3}, Failed: map[api.PinReason]uint64{api.ReasonDiskFull: 2, api.ReasonInternal: 1}, ScrubProgress: 0.5, ScrubEnded: time.Unix(7, 0)},
-		Node:    &Node{Disks: []api.Disk{{Path: "/mnt/a", State: api.DiskOK}}, RepoBytes: &size, FreeBytes: &size, Announcing: &Announcing{Waiting: 4, Late: time.Minute}}, Repair: &Repair{}, Drain: &Drain{}, Moves: &Moves{Zones: []api.ZoneLoss{{Zone: "zone=a", UnreadablePins: &size}}, Reasons: []Reason{{Name: "lost"}}}, Alerts: []string{"gc", "damage", "gc"}, Notices: []string{"settings_differ", "settings_differ"}, TenantAlerts: []string{"stuck"}}
+		Node: &Node{Disks: []api.Disk{{Path: "/mnt/a", State: api.DiskOK}}, RepoBytes: &size, FreeBytes: &size, Announcing: &Announcing{Waiting: 4, Late: time.Minute},
+			Public: &api.PublicPeer{Reachability: api.ReachabilityRelayed, Announcements: &api.Announcements{Current: 9}}}, Repair: &Repair{}, Drain: &Drain{}, Moves: &Moves{Zones: []api.ZoneLoss{{Zone: "zone=a", UnreadablePins: &size}}, Reasons: []Reason{{Name: "lost"}}}, Alerts: []string{"gc", "damage", "gc"}, Notices: []string{"settings_differ", "settings_differ"}, TenantAlerts: []string{"stuck"}}
 }
 
 // used returns Metrics in which every event has occurred.
@@ -92,6 +93,7 @@ func TestValues(t *testing.T) {
 		`holdfast_tracker_failures_total{reason="disk_full"} 2`, `holdfast_tracker_failures_total{reason="internal"} 1`,
 		`holdfast_tracker_attempts_total{result="failed"} 3`,
 		`holdfast_node_announce_waiting_cids 4`, `holdfast_node_announce_late_seconds 60`, `holdfast_node_announce_online 0`,
+		`holdfast_node_reachability{state="relayed"} 1`, `holdfast_node_reachability{state="reachable"} 0`, `holdfast_node_announce_current_cids 9`,
 		`holdfast_scrub_progress_ratio 0.5`, `holdfast_scrub_completed_timestamp_seconds 7`,
 		`holdfast_notice{name="settings_differ"} 1`, `holdfast_alert{name="damage"} 1`, `holdfast_alert{name="gc"} 1`, `holdfast_alert{name="stuck"} 1`, `holdfast_tenant_alert{name="stuck"} 1`,
 		`holdfast_apply_commands_total 2`, `holdfast_apply_duration_seconds_count 1`,

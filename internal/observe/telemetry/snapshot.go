@@ -94,7 +94,8 @@ type Node struct {
 	GCTime               time.Duration
 	FreedBlocks          uint64
 	FreedBytes           uint64
-	Announcing           *Announcing // nil if disabled or unknown
+	Announcing           *Announcing     // nil if disabled or unknown
+	Public               *api.PublicPeer // as in api.PeerReport
 }
 
 // Announcing is the progress of announcing content to the public network.

@@ -40,10 +40,11 @@ type Overflow struct {
 	keys     provider.KeyChanFunc
 	interval time.Duration
 	logger   *slog.Logger
+	progress func(stats.Stats) // gets those of the first sweeper, which is for the public DHT
 }
 
-// NewOverflow returns nil if the node has no sweeping provider.
-func NewOverflow(kubo *core.IpfsNode, interval time.Duration, isMember func(peer.ID) bool, logger *slog.Logger) *Overflow {
+// NewOverflow returns nil if the node has no sweeping provider. Run passes the statistics of the public DHT to progress.
+func NewOverflow(kubo *core.IpfsNode, interval time.Duration, isMember func(peer.ID) bool, progress func(stats.Stats), logger *slog.Logger) *Overflow {
 	both := dualProvider(kubo)
 	if both == nil {
 		return nil
@@ -58,7 +59,7 @@ func NewOverflow(kubo *core.IpfsNode, interval time.Duration, isMember func(peer
 		}
 		return both.LAN
 	}
-	return &Overflow{[]sweeper{both.WAN, both.LAN}, outward, kubo.ProvidingKeyChanFunc, interval, logger}
+	return &Overflow{[]sweeper{both.WAN, both.LAN}, outward, kubo.ProvidingKeyChanFunc, interval, logger, progress}
 }
 
 // Run returns when ctx ends.
@@ -93,8 +94,12 @@ func queuedKeys(now stats.Stats) int {
 
 // trim empties the queues that are too long, and reports whether that of the outward DHT was one.
 func (o *Overflow) trim(ctx context.Context) (outward bool) {
-	for _, s := range o.sweepers {
-		if now, err := s.Stats(ctx); err != nil || queuedKeys(now) <= maxQueued {
+	for i, s := range o.sweepers {
+		now, err := s.Stats(ctx)
+		if err == nil && i == 0 {
+			o.progress(now)
+		}
+		if err != nil || queuedKeys(now) <= maxQueued {
 			continue
 		}
 		if count := s.Clear(); count > 0 && s == o.outward(ctx) {

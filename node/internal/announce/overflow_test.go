@@ -64,7 +64,7 @@ func TestOverflow(t *testing.T) {
 			outward, members := &slowSweeper{schedule: c.schedule}, &slowSweeper{schedule: c.schedule, queued: 100 * maxQueued}
 			list, stop := cycle.keys(nil)
 			defer stop()
-			o := Overflow{[]sweeper{outward, members}, func(context.Context) sweeper { return outward }, list, time.Hour, slog.New(slog.DiscardHandler)}
+			o := Overflow{[]sweeper{outward, members}, func(context.Context) sweeper { return outward }, list, time.Hour, slog.New(slog.DiscardHandler), func(stats.Stats) {}}
 			ctx, cancel := context.WithTimeout(t.Context(), 90*time.Minute)
 			defer cancel()
 			o.Run(ctx)

@@ -9,6 +9,7 @@ import (
 	dht "github.com/libp2p/go-libp2p-kad-dht"
 	"github.com/libp2p/go-libp2p-kad-dht/provider/buffered"
 	"github.com/libp2p/go-libp2p-kad-dht/provider/dual"
+	"github.com/libp2p/go-libp2p-kad-dht/provider/stats"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
@@ -28,15 +29,18 @@ func (r *Reach) Online(ctx context.Context, kubo *core.IpfsNode, isMember func(p
 	if kubo.DHT == nil {
 		return true
 	}
-	leaves := func(d *dht.IpfsDHT) bool {
-		return slices.ContainsFunc(d.RoutingTable().ListPeers(), func(id peer.ID) bool {
-			return !isMember(id) && kubo.PeerHost.Network().Connectedness(id) == network.Connected
-		})
-	}
-	public := leaves(kubo.DHT.WAN)
+	public := hasOutsider(kubo, kubo.DHT.WAN, isMember)
 	r.public = r.public || public
-	r.online = (public || !r.public && leaves(kubo.DHT.LAN)) && (r.online || takesKeys(ctx, kubo, public))
+	dialable := len(kubo.DHT.WAN.FilteredAddrs()) > 0 // otherwise the public DHT's provider discards its keys
+	r.online = (public && dialable || !r.public && hasOutsider(kubo, kubo.DHT.LAN, isMember)) && (r.online || takesKeys(ctx, kubo, public))
 	return r.online
+}
+
+// hasOutsider reports whether the node is connected to a server of a DHT that is no member.
+func hasOutsider(kubo *core.IpfsNode, d *dht.IpfsDHT, isMember func(peer.ID) bool) bool {
+	return slices.ContainsFunc(d.RoutingTable().ListPeers(), func(id peer.ID) bool {
+		return !isMember(id) && kubo.PeerHost.Network().Connectedness(id) == network.Connected
+	})
 }
 
 // dualProvider returns the node's providers for the two DHTs, or nil if it has another kind.
@@ -60,5 +64,9 @@ func takesKeys(ctx context.Context, kubo *core.IpfsNode, public bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, statsTimeout)
 	defer cancel()
 	now, err := sweeping.Stats(ctx)
-	return err == nil && now.Connectivity.Status == "online" && now.Schedule.AvgPrefixLength >= 0
+	return err == nil && acceptsKeys(now)
+}
+
+func acceptsKeys(now stats.Stats) bool {
+	return now.Connectivity.Status == "online" && now.Schedule.AvgPrefixLength >= 0
 }

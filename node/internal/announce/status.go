@@ -54,9 +54,13 @@ func fromStats(now stats.Stats) *contract.Announcing {
 // scheduled evenly over the reprovide interval, so the share of waiting regions is the share of the
 // interval that has passed.
 func backlogAge(now stats.Stats) time.Duration {
+	return time.Duration(overdueShare(now) * float64(now.Timing.ReprovidesInterval))
+}
+
+// overdueShare returns the share of the keyspace that waits for its reprovide, from 0 to 1.
+func overdueShare(now stats.Stats) float64 {
 	if now.Schedule.Regions == 0 {
 		return 0
 	}
-	part := float64(now.Queues.PendingRegionReprovides) / float64(now.Schedule.Regions)
-	return time.Duration(min(part, 1) * float64(now.Timing.ReprovidesInterval))
+	return min(1, float64(now.Queues.PendingRegionReprovides)/float64(now.Schedule.Regions))
 }

@@ -93,6 +93,14 @@ var kinds = []Kind{
 	{Name: "no_public_peers", Summary: "the IPFS node of PEER has no public connection",
 		Meaning: "A public node has had no outside connection for a minute.",
 		Remedy:  "Allow outgoing connections and DNS, set ipfs.bootstrap or ipfs.peering to nodes that are running, or set ipfs.public to false."},
+	{Name: "public_unreachable", Summary: "the public network cannot dial PEER directly", Notice: true,
+		Meaning: "For 30 s, a public node has been [unreachable or only relayed](#public-peers).",
+		Remedy: "Open the ports of ipfs.swarm (4001, TCP and UDP) to the internet, and forward them if the machine is behind NAT. " +
+			"Then restart the peer, or allow a few hours for the next tests.",
+		Guide: "troubleshooting.md#other-nodes-cannot-find-or-fetch-content"},
+	{Name: "unannounced", Summary: "the public network cannot find most content of PEER", Notice: true,
+		Meaning: "A public node has had no connection to the public DHT for a minute, or less than half of its CIDs announced for ten minutes.",
+		Remedy:  "After a large import, wait. Otherwise check that no firewall or router limits outgoing connections, or announce less with ipfs.provide."},
 	{Name: "exposed", Summary: "PEER serves content to anyone, unlike other peers or a restored backup",
 		Meaning: "The peer is public, or its gateway is open, while another peer's is [closed](../guides/security.md#private-clusters). " +
 			"Or the setting in `subject` closed the cluster of a [restored backup](restore.md#settings-that-closed-access), and is open here.",
