@@ -172,7 +172,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 	n.gc, n.blockReader, n.userPins = newGCScheduler(n), blockReader{&n.ops}, userPins{n}
 	if link != nil {
 		*link = nodeseam.Local{LastGC: n.gc.lastOutcome, KeepOnArrival: n.keepOnArrival, Kept: n.gc.noteKept, Littered: n.Littered,
-			Trees: knownTrees{&n.ops}, SetNetwork: n.peers.setNetwork}
+			Trees: knownTrees{&n.ops}, Public: n.publicState, SetNetwork: n.peers.setNetwork}
 	}
 	return n, nil
 }

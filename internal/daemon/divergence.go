@@ -76,6 +76,7 @@ func (d *Daemon) report(ctx context.Context) api.PeerReport {
 	}
 	report.Rotations, report.Secret = d.secrets.Stored()
 	report.SwarmKey = d.swarmKey
+	report.Public, report.Notices = d.publicState()
 	report.Stalls = new(d.tracker.Stalls())
 	tracked := d.tracker.Stats()
 	report.Workload = d.httpTraffic.Workload(tracked.Pins, tracked.Pinned)

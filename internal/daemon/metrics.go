@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
@@ -69,6 +70,7 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 		ReadCache:  new(telemetry.ReadCache(d.readCache.Stats())),
 	}
 	out.Moves.Zones, _ = d.overview.OwnZones(caller.Self(context.Background())) // it fails only without a caller
+	out.Node.Public, _ = d.publicState()
 	out.Tracker.TenantPins = d.tenantFaults.Tenants(out.Tracker.Pins)
 	for _, alert := range d.cluster.Alerts() {
 		if alert.Peer == d.ID() && alert.Tenant {
@@ -80,6 +82,14 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 		}
 	}
 	return out
+}
+
+// publicState returns what the public network sees of the embedded node, if there is one.
+func (d *Daemon) publicState() (*api.PublicPeer, []api.Condition) {
+	if d.localNode.Public == nil {
+		return nil, nil
+	}
+	return d.localNode.Public()
 }
 
 func raftMetrics(l *consensus.Log) *telemetry.Raft {

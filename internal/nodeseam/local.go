@@ -17,6 +17,8 @@ type Local struct {
 	KeepOnArrival func(ctx context.Context, block cid.Cid, pin api.Pin) error
 	// Kept says that GC keeps blocks which can become garbage without an unpin, so that a full disk is collected again.
 	Kept func()
+	// Public returns the fields Public and Notices of an api.PeerReport. It does not block.
+	Public func() (*api.PublicPeer, []api.Condition)
 	// Littered says that the node has new garbage although nothing was unpinned.
 	Littered func()
 	Trees    mfstrees.List
