@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/muxer"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
+	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 )
 
 // membersOnly reports whether the swarm accepts only known peers, because it is neither public nor
@@ -59,7 +60,7 @@ func (p *peerManager) hostOption(allowlist []string) kubop2p.HostOption {
 				return nil
 			})
 		}
-		return kubop2p.DefaultHostOption(id, ps, options...)
+		return kubop2p.DefaultHostOption(id, announce.TestedByOutsiders(ps, p.inCluster), options...)
 	}
 }
 
