@@ -201,6 +201,7 @@ func New() Config {
 		IPFSPublic:     true,
 		IPFSBootstrap:  []string{BootstrapAuto},
 		IPFSKeepFiles:  true,
+		IPFSNetwork:    netconf.Settings{PortMapping: true},
 		IPFSProvide:    "roots", ProvideInterval: 22 * time.Hour,
 		IPFSSwarm: []string{"/ip4/0.0.0.0/tcp/4001", "/ip4/0.0.0.0/udp/4001/quic-v1"},
 		// Enough for pages with many images, also through a proxy that speaks HTTP/2.

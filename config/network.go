@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/internal/parse/netconf"
 )
 
 // BootstrapAuto in ipfs.bootstrap selects the built-in bootstrap peers of the public network.
@@ -37,6 +39,9 @@ func (c Config) validateNetwork() (p problems) {
 	}
 	for _, text := range c.IPFSDelegatedRouters {
 		check("ipfs.delegated_routers", text, checkRouter(text))
+	}
+	for _, text := range c.IPFSNetwork.AppendAnnounce {
+		check("ipfs.append_announce", text, netconf.CheckAppended(text))
 	}
 	_, err := parseRanges("ipfs.http_private_networks", c.IPFSNetwork.HTTPNetworks)
 	p.addIf(err != nil, "%w", err)
@@ -175,6 +180,8 @@ func (c Config) networkWarnings() []string {
 	ignored(len(c.IPFSDelegatedRouters) > len(used.DelegatedRouters), "ipfs.delegated_routers", service)
 	ignored(c.IPFSHTTPRetrieval != used.HTTPRetrieval, "ipfs.http_retrieval", service)
 	ignored(len(c.IPFSDNSResolvers) > len(used.DNSResolvers), "ipfs.dns_resolvers", service)
+	ignored(len(c.IPFSNetwork.AppendAnnounce) > 0 && c.IPFSNode != "", "ipfs.append_announce", service)
+	ignored(c.IPFSNetwork.FilterPrivate && c.IPFSNode != "", "ipfs.filter_private", service)
 	ignored(len(c.GatewayDenylists) > 0 && c.IPFSNode != "", "ipfs.gateway_denylists, except for downloads through the REST API,", service)
 	return out
 }

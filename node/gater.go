@@ -53,7 +53,13 @@ func (p *peerManager) hostOption(allowlist []string) kubop2p.HostOption {
 		options = append(options, func(c *libp2p.Config) error {
 			c.Muxers = []upgrader.StreamMuxer{{ID: muxer.ID, Muxer: muxer.New()}}
 			return p.meshOption(c, allowlist)
-		}, swarm.TimelessCertificates)
+		}, p.config.announceOption, swarm.TimelessCertificates)
+		if p.config.Cluster.Swarm.FilterPrivate {
+			options = append(options, func(c *libp2p.Config) error {
+				c.ConnectionGater = privateFilter{ConnectionGater: c.ConnectionGater, peers: p}
+				return nil
+			})
+		}
 		if p.config.membersOnly() {
 			options = append(options, func(c *libp2p.Config) error {
 				c.ConnectionGater = &connGater{ConnectionGater: c.ConnectionGater, admits: p.admits}

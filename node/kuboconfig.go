@@ -14,8 +14,8 @@ import (
 	"github.com/ipfs/boxo/autoconf"
 	kubo "github.com/ipfs/kubo/config"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/multiformats/go-multiaddr"
-	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/holdfast-ipfs/holdfast/internal/parse/netconf"
 )
 
 // unlimited represents "no StorageMax" in Kubo's config, which does not accept zero.
@@ -38,7 +38,8 @@ func (c Config) overlay(k *kubo.Config) {
 	k.Addresses.API, k.Addresses.Gateway = slices.Clone(c.RPCAt), slices.Clone(c.GatewayAt) // shown in the config only; Kubo does not listen on them
 	k.Addresses.Swarm = append([]string{}, c.SwarmListen...)
 	k.Addresses.Announce = append([]string{}, c.Announce...)
-	k.Addresses.AppendAnnounce, k.Addresses.NoAnnounce = nil, nil
+	k.Addresses.AppendAnnounce, _ = c.appendedAddrs()
+	k.Addresses.NoAnnounce = nil // see announceOption
 	k.Bootstrap = c.bootstrapPeers()
 	k.Peering.Peers, _ = c.peeringPeers() // validated by New; Node.Peer adds the cluster's nodes
 	k.Routing = kubo.Routing{Type: kubo.NewOptionalString(string(c.Routing))}
@@ -107,7 +108,7 @@ func (c Config) overlayPublic(k *kubo.Config) {
 	// Undo what overlayNonPublic may have written to the config file when the repository was created.
 	k.Gateway.NoDNSLink = false
 	k.AutoNAT.ServiceMode = kubo.AutoNATServiceUnset
-	k.Swarm.DisableNatPortMap = c.onLoopback()
+	k.Swarm.DisableNatPortMap = c.onLoopback() || c.Cluster.Swarm.NoPortMapping
 	k.Routing.LoopbackAddressesOnLanDHT = kubo.False
 	if c.onLoopback() { // its peers are then on loopback too, so the LAN DHT must accept such addresses
 		k.Routing.LoopbackAddressesOnLanDHT = kubo.True
@@ -118,12 +119,7 @@ func (c Config) overlayPublic(k *kubo.Config) {
 }
 
 // onLoopback reports whether the node listens only on loopback addresses.
-func (c Config) onLoopback() bool {
-	return len(c.SwarmListen) > 0 && !slices.ContainsFunc(c.SwarmListen, func(a string) bool {
-		at, err := multiaddr.NewMultiaddr(a)
-		return err != nil || !manet.IsIPLoopback(at)
-	})
-}
+func (c Config) onLoopback() bool { return netconf.OnLoopback(c.SwarmListen) }
 
 func (c Config) newKuboConfig(identity kubo.Identity) (*kubo.Config, error) {
 	k, err := kubo.InitWithIdentity(identity)

@@ -112,12 +112,14 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 }
 
 func (d *Daemon) nodeCluster() nodeseam.Cluster {
+	network := d.opts.Config.IPFSNetwork
 	return nodeseam.Cluster{
 		Allocated:        d.gc.Allocated,
 		Announce:         d.opts.Config.ClusterAnnounce,
 		Health:           d.health.Peers,
 		Gateways:         sourceGatewaysOf(d.opts.Config),
-		HTTPNetworks:     d.opts.Config.IPFSNetwork.HTTPRanges(),
+		HTTPNetworks:     network.HTTPRanges(),
+		Swarm:            nodeseam.Swarm{AppendAnnounce: network.AppendAnnounce, FilterPrivate: network.FilterPrivate, NoPortMapping: !network.PortMapping},
 		PacksSmallBlocks: func() bool { return d.state.Version() >= api.PromisesSince },
 		Seams:            d.seams.Embedded,
 		Local:            &d.localNode,

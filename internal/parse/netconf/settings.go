@@ -8,8 +8,11 @@ import (
 
 // Settings are described in docs/reference/settings.md.
 type Settings struct {
-	KuboDefaults bool     // a public peer defaults to KuboSwarm, KuboRouter and HTTP retrieval
-	HTTPNetworks []string // IP addresses and ranges; see HTTPRanges
+	KuboDefaults   bool     // a public peer defaults to KuboSwarm, KuboRouter and HTTP retrieval
+	AppendAnnounce []string // multiaddrs, or only their hosts
+	FilterPrivate  bool
+	PortMapping    bool
+	HTTPNetworks   []string // IP addresses and ranges; see HTTPRanges
 }
 
 // HTTPRanges returns the valid entries of HTTPNetworks.
