@@ -73,14 +73,11 @@ func ignoredSettings(k *kubo.Config) []string {
 	return matchingTexts([]note{
 		{slices.Contains(k.Routing.DelegatedRouters, kubo.AutoPlaceholder) ||
 			slices.Contains(slices.Collect(maps.Values(k.DNS.Resolvers)), kubo.AutoPlaceholder),
-			`the routers and DNS resolvers named "auto": AutoConf is off; name those you want in ipfs.delegated_routers and ipfs.dns_resolvers`},
+			`the routers and DNS resolvers named "auto": AutoConf is off; ipfs.kubo_defaults adds only the IPNI router, so name others in ipfs.delegated_routers and ipfs.dns_resolvers`},
 		{slices.ContainsFunc(k.Ipns.DelegatedPublishers, custom), "Ipns.DelegatedPublishers: IPNS records are not sent to routers"},
 		{len(k.Routing.IgnoreProviders) > 0, "Routing.IgnoreProviders: all providers are used"},
 		{len(k.API.Authorizations) > 0, "API.Authorizations: set http.users to protect the IPFS API proxy"},
 		{len(k.Addresses.Swarm) == 0, "the empty Addresses.Swarm: the node listens on ipfs.swarm, so that other peers can reach it"},
-		{len(k.Addresses.NoAnnounce)+len(k.Addresses.AppendAnnounce) > 0,
-			"Addresses.NoAnnounce and AppendAnnounce: list the addresses to announce in ipfs.announce"},
-		{k.Swarm.DisableNatPortMap, "Swarm.DisableNatPortMap: a public peer asks its router to forward the swarm port"},
 	})
 }
 

@@ -8,9 +8,10 @@ import (
 // settings maps keys of Kubo's config to the peer settings that replace them. The first match wins.
 var settings = []struct{ key, setting string }{
 	{"Addresses.Announce", "ipfs.announce"},
-	{"Addresses.AppendAnnounce", "ipfs.announce"},
+	{"Addresses.AppendAnnounce", "ipfs.append_announce"},
 	{"Addresses.API", "ipfsproxy.listen"},
 	{"Addresses.Gateway", "ipfs.gateway_listen"},
+	{"Addresses.NoAnnounce", "ipfs.filter_private"},
 	{"Addresses.Swarm", "ipfs.swarm"},
 	{"API.Authorizations", "http.users"},
 	{"API.HTTPHeaders", "ipfsproxy.origins"},
@@ -32,6 +33,7 @@ var settings = []struct{ key, setting string }{
 	{"Reprovider.Strategy", "ipfs.provide"},
 	{"Routing.DelegatedRouters", "ipfs.delegated_routers"},
 	{"Routing", "ipfs.public"},
+	{"Swarm.DisableNatPortMap", "ipfs.port_mapping"},
 	{"Swarm.RelayClient", "ipfs.public"},
 }
 
@@ -49,6 +51,9 @@ func howToSet(key string) string {
 		if within(key, s.key) {
 			return refusal + "change the setting " + s.setting + " in service.json and restart the peer"
 		}
+	}
+	if key == "Swarm.AddrFilters" {
+		refusal += "the setting ipfs.filter_private has the filters of the server profile; for others, "
 	}
 	for _, section := range fileSections {
 		if within(key, section) {

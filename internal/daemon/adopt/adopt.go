@@ -44,6 +44,11 @@ func Inspect(ctx context.Context, path string, lookup func(string) (string, bool
 	out.setList("ipfs.swarm", out.withoutTLS(found.Listen))
 	out.setList("ipfs.announce", found.Announce)
 	out.carryNetwork(found.Network, found.Private)
+	swarm, err := readSwarm(path)
+	if err != nil {
+		return Result{}, err
+	}
+	out.carrySwarm(swarm)
 	return out, out.carryDenylists(kuboDenylistDirs(path, lookup))
 }
 
