@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/netconf"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 
 	"github.com/multiformats/go-multiaddr"
@@ -105,7 +106,7 @@ func delegates(info api.GlobalPinInfo) []string {
 	var all []delegate
 	for _, p := range copies.In(info).Holders() {
 		var counts [scopeMachine + 1]int
-		for _, addr := range p.IPFSAddresses {
+		for _, addr := range netconf.ForClients(p.IPFSAddresses, false) {
 			if _, err := addr.ValueForProtocol(multiaddr.P_P2P); err != nil && p.IPFS != "" {
 				addr = multiaddr.Join(addr, multiaddr.StringCast("/p2p/"+p.IPFS.String()))
 			}
@@ -129,6 +130,7 @@ func delegates(info api.GlobalPinInfo) []string {
 // From where an address can be reached, widest first.
 const (
 	scopeInternet = iota
+	scopeRelay
 	scopeNetwork
 	scopeMachine
 )
@@ -137,8 +139,10 @@ func scopeOf(addr multiaddr.Multiaddr) int {
 	switch {
 	case manet.IsIPLoopback(addr):
 		return scopeMachine
-	case manet.IsPrivateAddr(addr):
+	case manet.IsPrivateAddr(addr), netconf.LocalName(addr):
 		return scopeNetwork
+	case slices.ContainsFunc(addr, func(c multiaddr.Component) bool { return c.Code() == multiaddr.P_CIRCUIT }):
+		return scopeRelay
 	}
 	return scopeInternet
 }

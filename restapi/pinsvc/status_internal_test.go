@@ -25,3 +25,24 @@ func TestDelegatesBeginWithReachableAddresses(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+// A container's name is no address for a client that has a better one, and a relay comes after a direct address.
+func TestDelegatesWorkFromOutside(t *testing.T) {
+	const (
+		browser = "/ip4/11.0.0.1/udp/1/webrtc-direct/certhash/uEiAsGPzpiPGQzSlVHRXrUCT5EkTV7YFrV4VZ3hpEKTd_zg"
+		id      = "12D3KooWEks2S21Gd4MYnSnHgm2A4LE3Qj6HHYVeDQTErssuhrwe"
+		relay   = "/ip4/11.0.0.0/tcp/1/p2p/" + id + "/p2p-circuit"
+	)
+	holder := func(addrs ...string) (p api.PinInfoShort) {
+		for _, addr := range addrs {
+			p.IPFSAddresses = append(p.IPFSAddresses, multiaddr.StringCast(addr))
+		}
+		return p
+	}
+	got := delegates(api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{
+		"a": holder("/dns4/peer0/tcp/1", browser), "b": holder("/dns4/peer1/tcp/1"), "c": holder(relay),
+	}})
+	if want := []string{browser, relay, "/dns4/peer1/tcp/1"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
