@@ -25,7 +25,7 @@ x-settings: &settings
   CLUSTER_IPFS_GATEWAY_LISTEN: /ip4/0.0.0.0/tcp/8080
   CLUSTER_IPFS_GATEWAY_AUTH: ${HOLDFAST_GATEWAY_AUTH:-true} # false makes all content readable through the gateway
   CLUSTER_IPFS_SWARM: /ip4/0.0.0.0/tcp/4001
-  CLUSTER_IPFS_PUBLIC: ${HOLDFAST_PUBLIC:-false} # true: fetch from and serve to the public IPFS network
+  CLUSTER_IPFS_PUBLIC: ${HOLDFAST_PUBLIC:-false} # true: join the public IPFS network; deploy/compose/public.yml also opens the ports
   CLUSTER_HTTP_USERS_FILE: /run/secrets/http_users
   CLUSTER_LOG_LEVEL: ${HOLDFAST_LOG_LEVEL:-info}
   CLUSTER_LOG_FORMAT: ${HOLDFAST_LOG_FORMAT:-text}
@@ -67,21 +67,21 @@ services:
   peer0:
     <<: *peer
     hostname: peer0
-    environment: { <<: *settings, CLUSTER_CLUSTER_ANNOUNCE: /dns4/peer0/tcp/9096, CLUSTER_IPFS_ANNOUNCE: /dns4/peer0/tcp/4001 }
+    environment: { <<: *settings, CLUSTER_CLUSTER_ANNOUNCE: /dns4/peer0/tcp/9096 }
     volumes: ["peer0:/data", "secrets:/run/secrets:ro"]
     ports: ["127.0.0.1:9094:9094", "127.0.0.1:9095:9095", "127.0.0.1:9097:9097", "127.0.0.1:8080:8080"]
 
   peer1:
     <<: *peer
     hostname: peer1
-    environment: { <<: *settings, CLUSTER_CLUSTER_ANNOUNCE: /dns4/peer1/tcp/9096, CLUSTER_IPFS_ANNOUNCE: /dns4/peer1/tcp/4001 }
+    environment: { <<: *settings, CLUSTER_CLUSTER_ANNOUNCE: /dns4/peer1/tcp/9096 }
     volumes: ["peer1:/data", "secrets:/run/secrets:ro"]
     ports: ["127.0.0.1:9104:9094", "127.0.0.1:9105:9095", "127.0.0.1:9107:9097", "127.0.0.1:8090:8080"]
 
   peer2:
     <<: *peer
     hostname: peer2
-    environment: { <<: *settings, CLUSTER_CLUSTER_ANNOUNCE: /dns4/peer2/tcp/9096, CLUSTER_IPFS_ANNOUNCE: /dns4/peer2/tcp/4001 }
+    environment: { <<: *settings, CLUSTER_CLUSTER_ANNOUNCE: /dns4/peer2/tcp/9096 }
     volumes: ["peer2:/data", "secrets:/run/secrets:ro"]
     ports: ["127.0.0.1:9114:9094", "127.0.0.1:9115:9095", "127.0.0.1:9117:9097", "127.0.0.1:8100:8080"]
 
@@ -90,7 +90,7 @@ services:
     <<: *peer
     profiles: [five]
     hostname: peer3
-    environment: { <<: *settings, CLUSTER_CLUSTER_ANNOUNCE: /dns4/peer3/tcp/9096, CLUSTER_IPFS_ANNOUNCE: /dns4/peer3/tcp/4001 }
+    environment: { <<: *settings, CLUSTER_CLUSTER_ANNOUNCE: /dns4/peer3/tcp/9096 }
     volumes: ["peer3:/data", "secrets:/run/secrets:ro"]
     ports: ["127.0.0.1:9124:9094", "127.0.0.1:9125:9095", "127.0.0.1:9127:9097", "127.0.0.1:8110:8080"]
 
@@ -98,7 +98,7 @@ services:
     <<: *peer
     profiles: [five]
     hostname: peer4
-    environment: { <<: *settings, CLUSTER_CLUSTER_ANNOUNCE: /dns4/peer4/tcp/9096, CLUSTER_IPFS_ANNOUNCE: /dns4/peer4/tcp/4001 }
+    environment: { <<: *settings, CLUSTER_CLUSTER_ANNOUNCE: /dns4/peer4/tcp/9096 }
     volumes: ["peer4:/data", "secrets:/run/secrets:ro"]
     ports: ["127.0.0.1:9134:9094", "127.0.0.1:9135:9095", "127.0.0.1:9137:9097", "127.0.0.1:8120:8080"]
 
