@@ -189,7 +189,7 @@ func (n *Node) Addresses() []multiaddr.Multiaddr {
 	if o == nil {
 		return nil
 	}
-	addrs, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: o.core.Identity, Addrs: o.core.PeerHost.Addrs()})
+	addrs, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: o.core.Identity, Addrs: n.peers.memberAddrs(o.core.PeerHost)})
 	if err != nil {
 		return nil
 	}

@@ -18,7 +18,8 @@ func (d *Daemon) routingAPI() http.Handler {
 	return d.followGatewayURLs(func() http.Handler {
 		owned := func(_ context.Context, name string) ([]byte, error) { return d.nameDirectory().SignedRecord(name) }
 		deps := routing.Deps{Pinset: d.state, Reports: d.monitor, Node: d.node, Denied: d.denied, Above: d.shardedRootsAbove,
-			Records: []routing.RecordSource{owned}, Gateways: d.settings.Combined().Config.GatewayAddresses(), Restrictions: c.Restrictions()}
+			Records: []routing.RecordSource{owned}, Gateways: d.settings.Combined().Config.GatewayAddresses(), Restrictions: c.Restrictions(),
+			FilterPrivate: c.IPFSNetwork.FilterPrivate}
 		if embedded, ok := d.node.(*node.Node); ok {
 			deps.Records = append(deps.Records, embedded.StoredNameRecord)
 		}

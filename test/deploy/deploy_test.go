@@ -215,7 +215,7 @@ func TestSettingsExist(t *testing.T) {
 	for _, line := range (config.Effective{}).Lines() {
 		names = append(names, config.Variable(line.Key), config.Variable(line.Key)+"_FILE")
 	}
-	for _, path := range []string{"docker-compose.yml", "deploy/compose/composed.yml", "deploy/kubernetes/holdfast.yaml", "deploy/systemd/holdfast.service"} {
+	for _, path := range []string{"docker-compose.yml", "deploy/compose/composed.yml", "deploy/compose/public.yml", "deploy/kubernetes/holdfast.yaml", "deploy/systemd/holdfast.service"} {
 		data, err := os.ReadFile(filepath.Join(root, path))
 		if err != nil {
 			t.Fatal(err)

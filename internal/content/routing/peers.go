@@ -13,6 +13,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/netconf"
 )
 
 const (
@@ -25,7 +26,7 @@ func (r *router) FindPeers(_ context.Context, id peer.ID, _ int) (iter.ResultIte
 	for protocol, infos := range map[string][]peer.AddrInfo{protocolHTTP: r.gateways, protocolBitswap: r.nodes()} {
 		for _, info := range infos {
 			if info.ID == id {
-				return iter.ToResultIter(iter.FromSlice([]*types.PeerRecord{peerRecord(info, protocol)})), nil
+				return iter.ToResultIter(iter.FromSlice([]*types.PeerRecord{r.peerRecord(info, protocol)})), nil
 			}
 		}
 	}
@@ -62,7 +63,10 @@ func appendIfListed(nodes []peer.AddrInfo, view *api.PeerView) []peer.AddrInfo {
 
 // peerRecord returns a new record, because boxo's filters modify it. It has loopback addresses only
 // if there are no others.
-func peerRecord(info peer.AddrInfo, protocol string) *types.PeerRecord {
+func (r *router) peerRecord(info peer.AddrInfo, protocol string) *types.PeerRecord {
+	if protocol == protocolBitswap { // nodes report their addresses for members too
+		info.Addrs = netconf.ForClients(info.Addrs, r.FilterPrivate)
+	}
 	record := &types.PeerRecord{Schema: types.SchemaPeer, ID: &info.ID, Protocols: []string{protocol}}
 	remote := slices.ContainsFunc(info.Addrs, func(addr multiaddr.Multiaddr) bool { return !manet.IsIPLoopback(addr) })
 	for _, addr := range info.Addrs {

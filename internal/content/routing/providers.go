@@ -33,10 +33,10 @@ func (r *router) FindProviders(_ context.Context, c cid.Cid, _ int) (iter.Result
 	}
 	var found []types.Record
 	for _, gateway := range sample(slices.Clone(r.gateways), maxGateways) {
-		found = append(found, peerRecord(gateway, protocolHTTP))
+		found = append(found, r.peerRecord(gateway, protocolHTTP))
 	}
 	for _, node := range nodes {
-		found = append(found, peerRecord(node, protocolBitswap))
+		found = append(found, r.peerRecord(node, protocolBitswap))
 	}
 	return iter.ToResultIter(iter.FromSlice(found)), nil
 }

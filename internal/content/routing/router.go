@@ -48,6 +48,8 @@ type Deps struct {
 	Gateways []multiaddr.Multiaddr // HTTP addresses that serve the entire cluster
 	// Restrictions are this peer's. A private peer names no nodes and does not read the pinset.
 	Restrictions api.Restrictions
+	// FilterPrivate omits the addresses of nodes that are not on the internet.
+	FilterPrivate bool
 	// Above, if set, returns pins that are known to contain a block.
 	Above func(cid.Cid) []cid.Cid
 }
