@@ -186,7 +186,8 @@ func isNew(pin api.Pin, now time.Time) bool { return now.Sub(pin.Timestamp) < ne
 // awaitsSecondCopy reports whether a new pin has one copy and is getting another. A holder does not hash the blocks
 // that it already had, so the first copy may be corrupt, and the second then needs the unpinned content.
 func awaitsSecondCopy(checker *stallChecker, pin api.Pin, reports copies.Reports) bool {
-	return reports.Complete == 1 && isNew(pin, checker.now) && (reports.Fetching+reports.Waiting > 0 || checker.lostHolderAtOnce(pin, reports))
+	return reports.Complete == 1 && isNew(pin, checker.now) &&
+		(reports.Fetching+reports.Waiting+reports.Failed > 0 || checker.silentHolderMayLack(pin, reports))
 }
 
 // advance raises the horizon, the log index up to which unpinned content may be deleted, as far as

@@ -163,9 +163,9 @@ func (j *stallChecker) searching(holder api.PeerView, status api.PinInfoShort) b
 		!slices.ContainsFunc(holder.Report.Conditions, func(c api.Condition) bool { return c.Name == api.AlertLink })
 }
 
-// lostHolderAtOnce reports whether a holder has been silent since before a pin was accepted and got its first copy.
-// Repair will then make the second one.
-func (j *stallChecker) lostHolderAtOnce(pin api.Pin, reports copies.Reports) bool {
+// silentHolderMayLack reports whether a holder does not answer, and its last report does not show that it had
+// finished a pin. The second copy is then still to be made, by that holder or by repair.
+func (j *stallChecker) silentHolderMayLack(pin api.Pin, reports copies.Reports) bool {
 	began := pin.Timestamp
 	for _, h := range reports.Holders() {
 		copied := j.now.Add(-ageOf(j.views[h.Peer], h.PinInfoShort))
@@ -173,7 +173,18 @@ func (j *stallChecker) lostHolderAtOnce(pin api.Pin, reports copies.Reports) boo
 			began = copied
 		}
 	}
-	return reports.Any(func(h copies.Holder) bool { return h.State() == copies.Unreachable && j.silentSince(h.Peer, began) })
+	return reports.Any(func(h copies.Holder) bool {
+		last := j.views[h.Peer].Report
+		switch {
+		case h.State() != copies.Unreachable:
+			return false
+		case last.PinQueue > 0 || last.Workload != nil && last.Workload.Failed > 0:
+			return true
+		case j.silentSince(h.Peer, pin.Timestamp): // it cannot have seen this revision
+			return j.silentSince(h.Peer, began)
+		}
+		return *cmp.Or(last.Looked, &last.Applied) < pin.Revision
+	})
 }
 
 // silentSince reports whether the last report of a member is older than an agreed time. Either sign counts, because

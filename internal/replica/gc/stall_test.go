@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
@@ -47,6 +49,42 @@ func TestSecondCopyOnASilentHolder(t *testing.T) {
 			"a": {Status: api.StatusPinned, Timestamp: test.copied}, "b": {Status: api.StatusClusterError}}})
 		if got := awaitsSecondCopy(checker, api.Pin{Timestamp: test.accepted}, reports); got != test.want {
 			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+// The first copy may be corrupt, so only evidence ends the wait for the second. (INV-LINKED)
+func TestUnfinishedSecondCopy(t *testing.T) {
+	now := time.Now()
+	pin := api.Pin{Timestamp: now.Add(-time.Minute), Revision: 7}
+	before, silent := pin.Revision-1, api.PinInfoShort{Status: api.StatusClusterError}
+	retrying, gaveUp := notFound(1), api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace}
+	retrying.Reason = api.ReasonUnanswered
+	for name, test := range map[string]struct {
+		second  api.PinInfoShort
+		last    api.PeerReport
+		pending bool
+	}{
+		"silent after it finished":     {silent, api.PeerReport{Wall: now, Applied: 7, Looked: &pin.Revision, Workload: &api.Workload{}}, false},
+		"the same of an older release": {silent, api.PeerReport{Wall: now, Applied: 7}, false},
+		"the same under a new leader":  {silent, api.PeerReport{Applied: 7}, false},
+		"silent while it fetched":      {silent, api.PeerReport{Wall: now, Applied: 7, PinQueue: 1}, true},
+		"silent between attempts":      {silent, api.PeerReport{Wall: now, Applied: 7, Workload: &api.Workload{Failed: 1}}, true},
+		"frozen before it saw the pin": {silent, api.PeerReport{Wall: now, Applied: 7, Looked: &before}, true},
+		"dead since an earlier leader": {silent, api.PeerReport{Applied: before}, true},
+		"about to retry":               {retrying, api.PeerReport{}, true},
+		"given up":                     {gaveUp, api.PeerReport{}, false},
+	} {
+		pin.Cid = cidOf(name)
+		c := pin.Cid.Cid
+		reports := copies.In(api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"a": {Status: api.StatusPinned, Timestamp: now}, "b": test.second}})
+		checker := &stallChecker{now: now, views: map[string]api.PeerView{"b": {Report: test.last}}}
+		in := incomplete{pins: map[cid.Cid]*entry{c: {revision: pin.Revision}}}
+		if err := in.record(checker, []api.Pin{pin}, map[cid.Cid]copies.Reports{c: reports}); err != nil {
+			t.Fatal(err)
+		}
+		if pending := len(in.toPoll(false)) > 0; pending != test.pending {
+			t.Errorf("%s: pending is %t", name, pending)
 		}
 	}
 }
