@@ -44,6 +44,7 @@ func (wants rootWants) findReceivers(ctx context.Context, n *Node) {
 type rootRequest struct {
 	source *peerfetch.Source // nil if no member is usable
 	cids   []cid.Cid
+	stored bool // one of the pins is not recent, so its holders are expected to have it
 }
 
 // byReceiver returns one request for each receiver that is asked before the holders.
@@ -80,6 +81,27 @@ func (wants rootWants) byHolders(n *Node) map[string]*rootRequest {
 			requests[key] = &rootRequest{source: n.members.Source(receiver, idsOf(w.holders), n.peers.memberIDs(), false)}
 		}
 		requests[key].cids = append(requests[key].cids, w.cid)
+		requests[key].stored = requests[key].stored || !w.recent
 	}
 	return requests
+}
+
+// sampledRequests is how many sets of holders show whether the members have the roots of a batch of recent pins.
+const sampledRequests = 3
+
+// sampleRequests divides the requests into a random sample, which includes all that are expected to succeed, and the rest.
+func sampleRequests(requests map[string]*rootRequest) (sample, rest map[string]*rootRequest) {
+	sample, rest = map[string]*rootRequest{}, map[string]*rootRequest{}
+	room := sampledRequests
+	for key, request := range requests {
+		switch {
+		case request.stored:
+			sample[key] = request
+		case room > 0:
+			sample[key], room = request, room-1
+		default:
+			rest[key] = request
+		}
+	}
+	return sample, rest
 }

@@ -191,8 +191,18 @@ func (r *rootBatcher) fetchFromMembers(ctx context.Context, n *Node, o *openNode
 	if err := r.request(ctx, n, o, wants, wants.byReceiver(n)); err != nil {
 		return err
 	}
-	if err := r.request(ctx, n, o, wants, wants.byHolders(n)); err != nil {
+	first, rest := wants.byHolders(n), map[string]*rootRequest{}
+	if n.peers.hasDistant() {
+		first, rest = sampleRequests(first)
+	}
+	missing := len(wants)
+	if err := r.request(ctx, n, o, wants, first); err != nil {
 		return err
+	}
+	if len(wants) < missing { // otherwise the content is probably not in the cluster, and memberSearch costs less
+		if err := r.request(ctx, n, o, wants, rest); err != nil {
+			return err
+		}
 	}
 	for _, ws := range wants {
 		for _, w := range ws {

@@ -10,12 +10,13 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/node/internal/peerfetch"
 )
 
 // memberSearchDelay is how long bitswap may deliver nothing before a fetch asks every member
-// directly. Bitswap does not reach a member whose IPFS port is closed.
+// directly. Bitswap reaches only the members that are connected.
 const memberSearchDelay = 3 * time.Second
 
 // memberSearch asks every member for the pending blocks of a silent session. The session goes on
@@ -33,16 +34,48 @@ type memberSearch struct {
 // postpone starts a new period of silence.
 func (s *memberSearch) postpone() {
 	s.gateways.postpone()
-	if s.enabled {
-		s.due, s.result = time.After(min(memberSearchDelay, s.fetch.node.config.StallTimeout/4)), nil
+	if !s.enabled {
+		return
 	}
+	f := s.fetch
+	delay := min(memberSearchDelay, f.node.config.StallTimeout/4)
+	if _, root := f.pending[dag.Key(f.root)]; root && f.node.peers.hasDistant() {
+		delay = 0 // bitswap had its time in rootBatcher
+	}
+	s.due, s.result = time.After(delay), nil
 }
 
 func (s *memberSearch) start(ctx context.Context) {
 	n, result := s.fetch.node, make(chan peerfetch.Finding, 1)
 	wanted := slices.Collect(maps.Values(s.fetch.pending))
 	s.result = result
-	s.running.Go(func() { result <- n.members.Search(ctx, n.peers.memberIDs(), wanted, n.config.StallTimeout/10) })
+	s.running.Go(func() {
+		all := n.peers.memberIDs()
+		found := n.members.Search(ctx, all, wanted, n.config.StallTimeout/4)
+		if found.Block == nil && !found.Denied && ctx.Err() == nil {
+			n.peers.demand.add(n.members.LeftToBitswap(all))
+		}
+		result <- found
+	})
+}
+
+// leavesRootToSearch reports whether a round does not ask the holders for the root. They have been asked in
+// rootBatcher or by an earlier search, and memberSearch asks them again together with the roots of other fetches.
+func (f *fetch) leavesRootToSearch(first bool) bool {
+	return f.atRoot() && (first || f.denied && f.node.peers.hasDistant())
+}
+
+// demandHolders asks for connections to the holders and the receiver, because bitswap asks only connected nodes.
+// It then sends them every want of this node, so a root that may be nowhere connects only those that need it.
+func (f *fetch) demandHolders() {
+	ids := idsOf(f.holders)
+	if f.receiver != "" {
+		ids = append(ids, f.receiver)
+	}
+	if f.atRoot() {
+		ids = f.node.members.LeftToBitswap(ids)
+	}
+	f.node.peers.demand.add(ids)
 }
 
 // useFinding records the result of a search. If a member has sent a block, it returns errNextRound,

@@ -64,6 +64,12 @@ func (d *demand) markTried(id peer.ID) {
 	}
 }
 
+// hasDistant reports whether some members are not neighbours.
+func (p *peerManager) hasDistant() bool {
+	members, neighbours := p.topology()
+	return len(members) > len(neighbours)
+}
+
 // connectAll asks for connections to the members that are not neighbours, and waits for the first
 // attempts. A member that is down therefore delays only the first of a series of requests.
 func (p *peerManager) connectAll(ctx context.Context, o *openNode) {

@@ -3,6 +3,7 @@ package peerfetch
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -18,8 +19,13 @@ const (
 	batchCids     = 512 // the most CIDs that searches combine in one request
 	// After a request that found nothing, searches collect for delayPerMember times the number of members, so
 	// that a larger cluster does not send more requests. The limit leaves time to answer before a fetch is cancelled.
-	delayPerMember = 50 * time.Millisecond
-	maxBatchDelay  = 2 * time.Second
+	delayPerMember = 125 * time.Millisecond
+	maxBatchDelay  = 5 * time.Second
+	// maxBurst is the most members that a search asks at once. The requests to more are spread over the delay,
+	// because each may need a new connection, and many peers begin to search at the same time.
+	maxBurst = 8
+	// maxFailures is how many requests to a member fail in a row before bitswap should try to reach it.
+	maxFailures = 2
 )
 
 // Finding is the result of a search.
@@ -34,7 +40,9 @@ type Finding struct {
 type search struct {
 	done    <-chan struct{} // closed when it needs no more answers
 	wanted  []cid.Cid
+	began   time.Time
 	delay   time.Duration // see delayPerMember
+	spread  time.Duration // see maxBurst
 	answers chan Finding  // has room for one from each member
 }
 
@@ -50,8 +58,11 @@ func (s *search) ended() bool {
 // searchQueue holds the searches that have yet to ask one member. It is guarded by Members.mu.
 type searchQueue struct {
 	waiting  []*search
-	running  bool      // runSearches is working on it
-	lastMiss time.Time // when a request last ended without a block
+	running  bool          // runSearches is working on it
+	sooner   chan struct{} // capacity 1; wakes it for a search with a shorter delay
+	phase    float64       // where in a search's spread the member is asked, from 0 to 1
+	lastMiss time.Time     // when a request last ended without a block
+	failures int           // the latest requests that failed, or hung until their searches had ended
 }
 
 // Search asks all members, including slow and failing ones, until one sends a wanted block.
@@ -59,10 +70,13 @@ type searchQueue struct {
 // Concurrent searches share requests, and a member gets one request at a time. An overloaded member therefore
 // gets fewer, and does not affect the requests to the others. maxDelay limits the wait for further searches.
 func (m *Members) Search(ctx context.Context, all []peer.ID, wanted []cid.Cid, maxDelay time.Duration) Finding {
-	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	delay := min(time.Duration(len(all))*delayPerMember, maxBatchDelay, maxDelay)
+	ctx, cancel := context.WithTimeout(ctx, delay+searchTimeout)
 	defer cancel()
-	s := &search{done: ctx.Done(), wanted: wanted, answers: make(chan Finding, len(all)),
-		delay: min(time.Duration(len(all))*delayPerMember, maxBatchDelay, maxDelay)}
+	s := &search{done: ctx.Done(), wanted: wanted, answers: make(chan Finding, len(all)), began: time.Now(), delay: delay}
+	if len(all) > maxBurst {
+		s.spread = delay
+	}
 	for _, id := range all {
 		m.enqueue(ctx, id, s)
 	}
@@ -86,8 +100,10 @@ func (m *Members) enqueue(ctx context.Context, id peer.ID, s *search) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if q.waiting = append(q.waiting, s); !q.running {
-		q.running = true
+		q.running, q.sooner, q.phase = true, make(chan struct{}, 1), rand.Float64()
 		go m.runSearches(context.WithoutCancel(ctx), id, q)
+	} else if s.delay < q.waiting[0].delay && len(q.sooner) == 0 {
+		q.sooner <- struct{}{}
 	}
 }
 
@@ -96,6 +112,7 @@ func (m *Members) runSearches(ctx context.Context, id peer.ID, q *searchQueue) {
 	for {
 		m.mu.Lock()
 		batch, wait := q.next()
+		sooner := q.sooner
 		m.mu.Unlock()
 		switch {
 		case len(batch) == 0:
@@ -104,6 +121,7 @@ func (m *Members) runSearches(ctx context.Context, id peer.ID, q *searchQueue) {
 			select {
 			case <-time.After(wait):
 			case <-batch[0].done:
+			case <-sooner:
 			}
 		case !m.answer(ctx, id, batch):
 			m.mu.Lock()
@@ -126,7 +144,12 @@ func (q *searchQueue) next() (batch []*search, wait time.Duration) {
 		}
 		batch = append(batch, s)
 	}
-	if wait = time.Until(q.lastMiss.Add(batch[0].delay)); wait > 0 && cids < batchCids {
+	wait = maxBatchDelay
+	for _, s := range batch {
+		turn := s.began.Add(time.Duration(q.phase * float64(s.spread)))
+		wait = min(wait, max(time.Until(q.lastMiss.Add(s.delay)), time.Until(turn)))
+	}
+	if wait > 0 && cids < batchCids {
 		return batch, wait
 	}
 	q.waiting = slices.Delete(q.waiting, 0, len(batch))
@@ -138,8 +161,13 @@ func (m *Members) answer(ctx context.Context, id peer.ID, batch []*search) (supp
 	if batch = slices.DeleteFunc(batch, (*search).ended); len(batch) == 0 {
 		return false
 	}
+	began := time.Now()
 	rest, err := m.deliver(ctx, id, batch)
 	supplied = len(rest) < len(batch)
+	needed := slices.ContainsFunc(rest, func(s *search) bool { return !s.ended() })
+	if err == nil || supplied || needed || time.Since(began) >= searchTimeout/2 {
+		m.recordSearch(id, supplied, err)
+	}
 	switch {
 	case err != nil && supplied:
 		m.answer(ctx, id, rest)
@@ -197,6 +225,31 @@ func (m *Members) deliver(ctx context.Context, id peer.ID, batch []*search) (res
 		}
 	}
 	return rest, ctx.Err()
+}
+
+// recordSearch records the result of a request that was not cancelled early.
+func (m *Members) recordSearch(id peer.ID, supplied bool, err error) {
+	m.recordResult(id, supplied, false)
+	q := &m.linkTo(id).searches
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if q.failures++; err == nil || supplied {
+		q.failures = 0
+	}
+}
+
+// LeftToBitswap returns those of the nodes that are slow, or do not answer searches.
+// Without Members, that is all of them.
+func (m *Members) LeftToBitswap(nodes []peer.ID) []peer.ID {
+	if m == nil {
+		return nodes
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(nodes), func(id peer.ID) bool {
+		l := m.links[id]
+		return !time.Now().Before(m.slow[id]) && (l == nil || l.searches.failures < maxFailures)
+	})
 }
 
 // untilAllEnd returns a context that ends with the last of the searches.

@@ -178,3 +178,55 @@ func TestSearchReadsFewBlocks(t *testing.T) {
 		}
 	})
 }
+
+// Steady searches for absent content cost a node as many requests among 40 peers as among 4.
+func TestSearchRateIgnoresClusterSize(t *testing.T) {
+	_, cids := makeBlocks(600)
+	for _, size := range []int{3, 39} {
+		synctest.Test(t, func(t *testing.T) {
+			w, all := &fakeMembers{}, []peer.ID{}
+			for i := range size {
+				all = append(all, peer.ID(fmt.Sprint(i)))
+			}
+			m := NewMembers(w.delayed(cid.Undef), nil, nil)
+			var searches sync.WaitGroup
+			for i := range cids {
+				searches.Go(func() {
+					if found := m.Search(t.Context(), all, cids[i:i+1], time.Minute); !found.Denied {
+						t.Errorf("search %d among %d members: %+v", i, size, found)
+					}
+				})
+				time.Sleep(100 * time.Millisecond)
+			}
+			searches.Wait()
+			synctest.Wait()
+			if len(w.asked) > 560 {
+				t.Errorf("a minute of searches among %d members made %d requests", size, len(w.asked))
+			}
+		})
+	}
+}
+
+func TestSearchOfManyMembersIsSpread(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stored, cids := makeBlocks(3)
+		w, all := &fakeMembers{has: map[peer.ID][]blocks.Block{"17": stored[2:]}}, []peer.ID{}
+		for i := range 39 {
+			all = append(all, peer.ID(fmt.Sprint(i)))
+		}
+		m, began := NewMembers(w.delayed(cid.Undef), nil, nil), time.Now()
+		if found := m.Search(t.Context(), all, cids[:1], time.Minute); !found.Denied || time.Since(began) < time.Second || time.Since(began) > maxBatchDelay {
+			t.Errorf("found %+v after %s", found, time.Since(began))
+		}
+
+		// A search with a short delay does not wait for one with a long delay.
+		var patient sync.WaitGroup
+		defer patient.Wait()
+		patient.Go(func() { m.Search(t.Context(), all, cids[1:2], time.Minute) })
+		synctest.Wait()
+		began = time.Now()
+		if found := m.Search(t.Context(), all, cids[2:], BitswapHeadStart); found.From != "17" || time.Since(began) > 2*BitswapHeadStart {
+			t.Errorf("found %+v after %s", found, time.Since(began))
+		}
+	})
+}
