@@ -39,7 +39,7 @@ const (
 // until Pin is called, or for an hour.
 //
 // progress, if not nil, is called from any goroutine with the number of blocks and bytes that are
-// local so far. It is also called, with unchanged values, while FetchRate delays the fetch.
+// local so far. It is also called, with unchanged values, while FetchRate or a provider lookup delays the fetch.
 //
 // more, if not nil, is called once before the fetch requests anything beyond the root block or
 // reads many local blocks. It may block, and its error ends the fetch.
@@ -132,7 +132,7 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 		}
 		defer release()
 	}
-	f.providers, ctx = o.providers.Start(ctx, c, pin.Namespace)
+	f.providers, ctx = o.providers.Start(ctx, pin)
 	defer f.providers.Close()
 	err = f.complete(ctx)
 	unprotect(err == nil && !capacity.estimating())

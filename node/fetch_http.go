@@ -19,9 +19,15 @@ import (
 	"github.com/libp2p/go-libp2p/core/peerstore"
 	"github.com/libp2p/go-libp2p/p2p/host/peerstore/pstoremem"
 	"github.com/multiformats/go-multiaddr"
-	manet "github.com/multiformats/go-multiaddr/net"
+	"golang.org/x/time/rate"
 
 	"github.com/holdfast-ipfs/holdfast/node/internal/httpguard"
+)
+
+// The rate at which one HTTP provider gets broadcast wants.
+const (
+	broadcastsPerSecond = 1
+	broadcastBurst      = 32
 )
 
 // httpNetwork is boxo's HTTP retrieval, which hashes every block that it receives.
@@ -39,7 +45,8 @@ type hostWithAddresses struct {
 
 func (h hostWithAddresses) Peerstore() peerstore.Peerstore { return h.addresses }
 
-// newHTTPNetwork applies the limits in c, which an adopted repository may have.
+// newHTTPNetwork applies the limits in c, which an adopted repository may have. It always verifies certificates,
+// on which the guard relies.
 func newHTTPNetwork(h host.Host, c kuboconfig.HTTPRetrieval, events *network.ConnectEventManager) (network.BitSwapNetwork, error) {
 	blockSize, err := humanize.ParseBytes(c.MaxBlockSize.WithDefault(kuboconfig.DefaultHTTPRetrievalMaxBlockSize))
 	if err != nil {
@@ -52,8 +59,7 @@ func newHTTPNetwork(h host.Host, c kuboconfig.HTTPRetrieval, events *network.Con
 	return httpNetwork{addresses: addresses, BitSwapNetwork: httpnet.New(hostWithAddresses{h, addresses},
 		httpnet.WithConnectEventManager(events), httpnet.WithUserAgent(kuboversion.GetUserAgentVersion()),
 		httpnet.WithAllowlist(c.Allowlist), httpnet.WithDenylist(c.Denylist), httpnet.WithMaxBlockSize(int64(blockSize)),
-		httpnet.WithHTTPWorkers(int(c.NumWorkers.WithDefault(kuboconfig.DefaultHTTPRetrievalNumWorkers))),
-		httpnet.WithInsecureSkipVerify(c.TLSInsecureSkipVerify.WithDefault(false)))}, nil
+		httpnet.WithHTTPWorkers(int(c.NumWorkers.WithDefault(kuboconfig.DefaultHTTPRetrievalNumWorkers))))}, nil
 }
 
 func (h httpNetwork) Stop() {
@@ -66,30 +72,33 @@ func (h httpNetwork) NewMessageSender(ctx context.Context, id peer.ID, options *
 	if err != nil {
 		return nil, err
 	}
-	return withoutBroadcasts{sender}, nil
+	return fewBroadcasts{sender, rate.NewLimiter(broadcastsPerSecond, broadcastBurst)}, nil
 }
 
-// withoutBroadcasts asks an HTTP provider only for the blocks of sessions that have found it. Every broadcast want
-// would be a request, and boxo drops a provider after 100 misses in a row.
-type withoutBroadcasts struct{ network.MessageSender }
+// fewBroadcasts limits the wants that an HTTP provider gets from sessions that have not found it. They find blocks
+// that it does not announce. But each is a request, and boxo drops a provider after 100 misses in a row.
+type fewBroadcasts struct {
+	network.MessageSender
+	limit *rate.Limiter
+}
 
-func (s withoutBroadcasts) SendMsg(ctx context.Context, message bsmsg.BitSwapMessage) error {
-	direct := bsmsg.New(false)
+func (s fewBroadcasts) SendMsg(ctx context.Context, message bsmsg.BitSwapMessage) error {
+	kept := bsmsg.New(false)
 	for _, want := range message.Wantlist() {
 		if want.Cancel {
-			direct.Cancel(want.Cid)
-		} else if want.SendDontHave { // broadcasts ask for no such reply
-			direct.AddEntry(want.Cid, want.Priority, want.WantType, true)
+			kept.Cancel(want.Cid)
+		} else if want.SendDontHave || s.limit.Allow() { // only broadcasts ask for no such reply
+			kept.AddEntry(want.Cid, want.Priority, want.WantType, want.SendDontHave)
 		}
 	}
-	if direct.Empty() {
+	if kept.Empty() {
 		return nil
 	}
-	return s.MessageSender.SendMsg(ctx, direct)
+	return s.MessageSender.SendMsg(ctx, kept)
 }
 
 func (p *peerManager) httpGuard() httpguard.Guard {
-	return httpguard.Guard{Allowed: p.config.Cluster.HTTPNetworks, Resolver: net.DefaultResolver, Configured: p.isConfiguredAt}
+	return httpguard.Guard{Allowed: p.config.Cluster.HTTPNetworks, Resolver: net.DefaultResolver, Configured: p.configuredAddresses}
 }
 
 // guardHTTP adds a guard to the connection gater of a host.
@@ -102,18 +111,13 @@ func guardHTTP(build kubop2p.HostOption, guard httpguard.Guard) kubop2p.HostOpti
 	}
 }
 
-// isConfiguredAt reports whether a member or the settings give a node the host of an address. A name stands for any
-// host. So does Admit, which has no addresses.
-func (p *peerManager) isConfiguredAt(id peer.ID, at multiaddr.Multiaddr) bool {
+// configuredAddresses returns the addresses that a member or the settings give a node.
+func (p *peerManager) configuredAddresses(id peer.ID) []multiaddr.Multiaddr {
 	known := slices.Clone(p.memberSet()[id].Addrs)
 	for _, text := range slices.Concat(p.config.Bootstrap, p.config.Peering) {
 		if info, err := peer.AddrInfoFromString(text); err == nil && info.ID == id {
 			known = append(known, info.Addrs...)
 		}
 	}
-	ip, _ := manet.ToIP(at)
-	return slices.Contains(p.config.Admit, id) || slices.ContainsFunc(known, func(other multiaddr.Multiaddr) bool {
-		own, err := manet.ToIP(other)
-		return err != nil || own.Equal(ip)
-	})
+	return known
 }

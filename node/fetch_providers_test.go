@@ -11,12 +11,17 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	bsmsg "github.com/ipfs/boxo/bitswap/message"
+	bspb "github.com/ipfs/boxo/bitswap/message/pb"
+	"github.com/ipfs/boxo/bitswap/network"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
+	"golang.org/x/time/rate"
 )
 
 // rootRouter is a delegated router that knows the providers of one CID. It answers for others after missTime.
@@ -185,4 +190,33 @@ func TestNoHTTPToPrivateAddresses(t *testing.T) {
 	if requests.Load() > 0 || err == nil || !strings.Contains(err.Error(), "ipfs.http_private_networks") {
 		t.Errorf("%d requests; %v", requests.Load(), err)
 	}
+}
+
+func TestHTTPProviderGetsFewBroadcasts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		message, sent := bsmsg.New(false), &recordingSender{}
+		for i := range 10 * broadcastBurst {
+			message.AddEntry(rawBlock(t, fmt.Append(nil, i)).Cid(), 1, bspb.Message_Wantlist_Have, i%2 == 0)
+		}
+		err := fewBroadcasts{sent, rate.NewLimiter(broadcastsPerSecond, broadcastBurst)}.SendMsg(t.Context(), message)
+		if err != nil || sent.direct != 5*broadcastBurst || sent.broadcast != broadcastBurst {
+			t.Errorf("%+v, %v", sent, err)
+		}
+	})
+}
+
+type recordingSender struct {
+	network.MessageSender
+	direct, broadcast int
+}
+
+func (r *recordingSender) SendMsg(_ context.Context, message bsmsg.BitSwapMessage) error {
+	for _, want := range message.Wantlist() {
+		if want.SendDontHave {
+			r.direct++
+		} else {
+			r.broadcast++
+		}
+	}
+	return nil
 }

@@ -161,8 +161,8 @@ func (f *fetch) transfer(ctx context.Context, requests *requestGroup, arrivals <
 			search.gateways.start(ctx)
 		case f.onGateway = <-search.gateways.found:
 			return errNextRound
-		case <-f.providers.Admitted():
-			f.progress(f.totals()) // the wait in the queue was no stall
+		case <-f.providers.Working():
+			f.progress(f.totals()) // waiting for a lookup is no stall
 		case unsent := <-rest:
 			f.markUnavailable(unsent)
 		case <-stall.C:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ipfs/boxo/exchange"
 	blocks "github.com/ipfs/go-block-format"
@@ -29,7 +30,8 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 			return func(yield func(blocks.Block, error) bool) { yield(nil, err) }
 		}
 	}
-	search, ctx := o.providers.Start(ctx, pin.Cid.Cid, pin.Namespace)
+	search := new(streamSearch)
+	search.Search, ctx = o.providers.Start(ctx, pin)
 	needed := make(chan struct{})
 	gateways := n.gatewaysFor(ctx, o, pin)
 	if pin.Sharding != nil && pin.Sharding.State == api.ShardsSplitting { // it reads whole copies or earlier shards
@@ -51,7 +53,7 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 			return b, nil
 		}
 		return o.readIfLocal(ctx, c)
-	}, n.rateLimited(remote, n.isBackground(pin)))
+	}, n.rateLimited(search.watch(remote), n.isBackground(pin)))
 	return func(call context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 		return func(yield func(blocks.Block, error) bool) {
 			_, call, done, err := n.ops.begin(call, "stream blocks")
@@ -63,8 +65,6 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 			read(call, wanted)(func(b blocks.Block, err error) bool {
 				if err != nil {
 					err = sourcegateway.Explain(search.Explain(err), outside.Problems())
-				} else {
-					search.Received()
 				}
 				return yield(b, err)
 			})
@@ -73,7 +73,7 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 }
 
 // keepSources keeps bitswap connected to the holders and providers, from when needed is closed until ctx ends.
-func (n *Node) keepSources(ctx context.Context, o *openNode, holders []peer.AddrInfo, search *providers.Search, needed <-chan struct{}) {
+func (n *Node) keepSources(ctx context.Context, o *openNode, holders []peer.AddrInfo, search *streamSearch, needed <-chan struct{}) {
 	select {
 	case <-needed:
 	case <-ctx.Done():
@@ -86,7 +86,37 @@ func (n *Node) keepSources(ctx context.Context, o *openNode, holders []peer.Addr
 			return
 		}
 		o.bitswapPeers.restore(append(idsOf(holders), search.Reached()...))
-		search.Repeat()
+		search.repeatIfStalled()
+	}
+}
+
+// streamSearch is the search for providers of a stream, whose bitswap session is never restarted.
+type streamSearch struct {
+	*providers.Search
+	waiting  atomic.Int32 // reads of blocks that are not local
+	received atomic.Bool  // such a block has arrived since the last call of repeatIfStalled
+}
+
+// watch tells the search of the reads from source.
+func (s *streamSearch) watch(source contract.Reading) contract.Reading {
+	return func(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+		return func(yield func(blocks.Block, error) bool) {
+			s.waiting.Add(1)
+			defer s.waiting.Add(-1)
+			source(ctx, wanted)(func(b blocks.Block, err error) bool {
+				if err == nil {
+					s.received.Store(true)
+					s.Received()
+				}
+				return yield(b, err)
+			})
+		}
+	}
+}
+
+func (s *streamSearch) repeatIfStalled() {
+	if !s.received.Swap(false) && s.waiting.Load() > 0 {
+		s.Repeat()
 	}
 }
 

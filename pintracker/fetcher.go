@@ -319,7 +319,7 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 			return aborted(ctx, rec, now)
 		}
 		if lookup.Queued {
-			return f.reconciler.policy.InRetryLane(record.Unattempted(rec, now), o.pin)
+			return f.reconciler.policy.InRetryLane(f.reconciler.policy.Unattempted(rec, now), o.pin)
 		}
 		if rec.Claims.Lose(o.pin.Mode); rec.Rejected() && o.fetch.blocks.Load() == 0 && api.CodeOf(err) == api.CodeUnavailable {
 			rec.Blocks, rec.Bytes = 0, 0 // GC has removed what the rejected attempt fetched

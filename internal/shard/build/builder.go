@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
+	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
@@ -157,7 +158,7 @@ func (b *Builder) build(ctx context.Context, pin api.Pin, holders []peer.AddrInf
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
-		return sourcegateway.Explain(context.Cause(ctx), sourcegateway.Problems(t.err))
+		return sourcegateway.Explain(trackerseam.LookupOf(t.err).Explain(context.Cause(ctx)), sourcegateway.Problems(t.err))
 	case t.err != nil:
 		return t.err
 	case b.overtaken(pin):

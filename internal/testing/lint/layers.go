@@ -114,7 +114,8 @@ var layers = []layer{
 	{pkg: "cluster/leading", may: with(mover, "cluster/internal", "internal/replica/tenantfault"), why: whyUseCase},
 	{pkg: "cluster/proving", may: with(useCase, "internal/replica/proof", "internal/shard/stripe"), why: whyUseCase},
 
-	{pkg: "internal/shard/build", may: []string{"internal/shard/decode", "internal/content/dag", "internal/storage/scratch", "node/contract"}, why: whyFeature},
+	{pkg: "internal/shard/build", may: []string{"internal/shard/decode", "internal/content/dag", "internal/storage/scratch", "internal/trackerseam",
+		"node/contract"}, why: whyFeature},
 
 	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/spool"}, why: whyHandler},
 	{pkg: "ipfsproxy", may: []string{"internal/content/dag", "internal/http/httpx", "internal/spool", "internal/content/kuborpc", "internal/replica/replace", "internal/replica/writeack"}, why: whyHandler},

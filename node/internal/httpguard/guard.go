@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/ipfs/boxo/bitswap/network"
 	"github.com/libp2p/go-libp2p/core/connmgr"
@@ -16,8 +17,11 @@ import (
 // ErrPrivate is the reason why an address of a provider was not tried.
 var ErrPrivate = errors.New("an HTTP address is private and not in ipfs.http_private_networks")
 
-// maxHTTPAddresses limits the names that one record can have resolved.
-const maxHTTPAddresses = 10
+const (
+	maxHTTPAddresses = 10               // limits the names that one record can have resolved
+	resolveTimeout   = 2 * time.Second  // for the name of a configured node
+	localNAT64       = "64:ff9b:1::/48" // may be translated to private IPv4 addresses (RFC 8215)
+)
 
 // Resolver resolves the names of HTTP providers. It must be the one that their connections use.
 type Resolver interface {
@@ -28,8 +32,8 @@ type Resolver interface {
 type Guard struct {
 	Allowed  []netip.Prefix // private networks that the operator has allowed
 	Resolver Resolver
-	// Configured reports whether the operator or a member has named an address of a node.
-	Configured func(peer.ID, multiaddr.Multiaddr) bool
+	// Configured returns the addresses that the operator or a member has given a node, which may be private.
+	Configured func(peer.ID) []multiaddr.Multiaddr
 }
 
 func (g Guard) allows(ip netip.Addr) bool {
@@ -38,7 +42,7 @@ func (g Guard) allows(ip netip.Addr) bool {
 		return true
 	}
 	at, err := manet.FromIP(ip.AsSlice())
-	return err == nil && manet.IsPublicAddr(at)
+	return err == nil && manet.IsPublicAddr(at) && !netip.MustParsePrefix(localNAT64).Contains(ip)
 }
 
 // Filter returns the HTTP addresses of a provider that may be used, and whether another one was private.
@@ -81,12 +85,22 @@ func (g gater) InterceptAddrDial(id peer.ID, at multiaddr.Multiaddr) bool {
 }
 
 func (g Guard) allowsDial(id peer.ID, at multiaddr.Multiaddr) bool {
-	if raw, err := manet.ToIP(at); err == nil {
-		if ip, ok := netip.AddrFromSlice(raw); ok && g.allows(ip) {
-			return true
-		}
+	if len(at) < 2 {
+		return false
 	}
-	return g.Configured(id, at)
+	ip, err := netip.ParseAddr(at[0].Value())
+	if err != nil {
+		return false
+	}
+	return g.allows(ip) || slices.ContainsFunc(g.Configured(id), func(known multiaddr.Multiaddr) bool {
+		if len(known) < 2 || !known[1].Equal(&at[1]) { // the port
+			return false
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), resolveTimeout)
+		defer cancel()
+		ips, _ := g.resolve(ctx, known[0].Value())
+		return slices.ContainsFunc(ips, func(other netip.Addr) bool { return other.Unmap() == ip.Unmap() })
+	})
 }
 
 // beginsWithHTTP reports whether a connection to an address begins with an HTTP request. For a relayed address

@@ -20,8 +20,11 @@ func (h hosts) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, err
 func testGuard() Guard {
 	public, private := netip.MustParseAddr("192.0.0.70"), netip.MustParseAddr("10.0.0.1")
 	return Guard{Allowed: []netip.Prefix{netip.MustParsePrefix("10.7.0.0/16")},
-		Resolver:   hosts{"public.test": {public}, "mixed.test": {public, private}, "mapped.test": {netip.MustParseAddr("::ffff:10.0.0.1")}},
-		Configured: func(id peer.ID, _ multiaddr.Multiaddr) bool { return id == "member" }}
+		Resolver: hosts{"public.test": {public}, "mixed.test": {public, private}, "mapped.test": {netip.MustParseAddr("::ffff:10.0.0.1")}},
+		Configured: func(id peer.ID) []multiaddr.Multiaddr {
+			return map[peer.ID][]multiaddr.Multiaddr{
+				"member": {multiaddr.StringCast("/dns4/mixed.test/tcp/4001/ws"), multiaddr.StringCast("/ip4/127.0.0.1/tcp/4002")}}[id]
+		}}
 }
 
 func TestFilter(t *testing.T) {
@@ -35,6 +38,7 @@ func TestFilter(t *testing.T) {
 		"/ip4/169.254.0.1/tcp/443/https":           {private: true},
 		"/ip4/100.64.0.1/tcp/443/https":            {private: true},
 		"/ip6/::1/tcp/80/http":                     {private: true},
+		"/ip6/64:ff9b:1::a00:1/tcp/443/https":      {private: true},
 		"/ip6/fd00::1/tcp/443/https":               {private: true},
 		"/ip6/::ffff:10.0.0.1/tcp/443/https":       {private: true},
 		"/dns/mixed.test/tcp/443/https":            {private: true},
@@ -68,8 +72,19 @@ func TestGater(t *testing.T) {
 		"/ip4/10.0.0.1/udp/4001/quic-v1/webtransport": false,
 	} {
 		at := multiaddr.StringCast(address)
-		if got := gater.InterceptAddrDial("outsider", at); got != want || !gater.InterceptAddrDial("member", at) {
+		if got := gater.InterceptAddrDial("outsider", at); got != want {
 			t.Errorf("%s: allowed %t", address, got)
+		}
+	}
+	for address, want := range map[string]bool{
+		"/ip4/10.0.0.1/tcp/4001/ws":  true,
+		"/ip4/127.0.0.1/tcp/4002/ws": true,
+		"/ip4/10.0.0.2/tcp/4001/ws":  false,
+		"/ip4/127.0.0.1/tcp/5001/ws": false,
+	} {
+		at := multiaddr.StringCast(address)
+		if got := gater.InterceptAddrDial("member", at); got != want || gater.InterceptAddrDial("outsider", at) {
+			t.Errorf("%s under the ID of a member: allowed %t", address, got)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package providers
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
@@ -29,8 +30,17 @@ type line struct {
 	turns          uint
 }
 
+// request describes a lookup to the queue.
+type request struct {
+	namespace string
+	retry     bool      // the last lookup of the root reached no provider
+	urgent    bool      // the pin has high priority, or has blocks already
+	pinnedAt  time.Time // the pin's timestamp
+}
+
 // ticket is the place of one lookup in the queue, and then its slot.
 type ticket struct {
+	request
 	admitted chan struct{}
 	slot     *share.Lease
 }
@@ -38,15 +48,15 @@ type ticket struct {
 func newQueue() *queue { return &queue{slots: share.NewSlots("provider lookups", maxLookups)} }
 
 // enter adds a lookup. The caller must call leave, whether or not it was admitted.
-func (q *queue) enter(namespace string, retry bool) *ticket {
-	t := &ticket{admitted: make(chan struct{}), slot: q.slots.Lease(namespace)}
+func (q *queue) enter(r request) *ticket {
+	t := &ticket{request: r, admitted: make(chan struct{}), slot: q.slots.Lease(r.namespace)}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	i := slices.IndexFunc(q.lines, func(l *line) bool { return l.namespace == namespace })
+	i := slices.IndexFunc(q.lines, func(l *line) bool { return l.namespace == r.namespace })
 	if i < 0 {
-		i, q.lines = len(q.lines), append(q.lines, &line{namespace: namespace})
+		i, q.lines = len(q.lines), append(q.lines, &line{namespace: r.namespace})
 	}
-	if l := q.lines[i]; retry {
+	if l := q.lines[i]; r.retry {
 		l.retries = append(l.retries, t)
 	} else {
 		l.first = append(l.first, t)
@@ -92,13 +102,31 @@ func (l *line) admitNext() bool {
 	if len(l.first) == 0 || len(l.retries) > 0 && l.turns%retryEvery == retryEvery-1 {
 		from = &l.retries
 	}
-	t := (*from)[0]
+	i := 0
+	if l.turns%2 == 0 {
+		i = preferred(*from)
+	}
+	t := (*from)[i]
 	if t.slot.Grow(1) != nil {
 		return false
 	}
-	*from, l.turns = slices.Delete(*from, 0, 1), l.turns+1
+	*from, l.turns = slices.Delete(*from, i, i+1), l.turns+1
 	close(t.admitted)
 	return true
+}
+
+// preferred returns the index of the first urgent ticket, or else that of the newest pin. It gets every other turn,
+// so that it does not wait for a backlog of dead content in its own namespace.
+func preferred(tickets []*ticket) (best int) {
+	for i, t := range tickets {
+		if t.urgent {
+			return i
+		}
+		if t.pinnedAt.After(tickets[best].pinnedAt) {
+			best = i
+		}
+	}
+	return best
 }
 
 func (t *ticket) isAdmitted() bool {

@@ -1,6 +1,7 @@
 package providers
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -9,22 +10,28 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// repeatAfter is how long the result of a lookup stands if no block arrives.
-const repeatAfter = 2 * time.Second
+const (
+	// repeatAfter is how long the result of a lookup stands if no block arrives.
+	repeatAfter = 2 * time.Second
+	// workingInterval is less than the silence after which a busy tracker cancels a fetch.
+	workingInterval = 8 * time.Second
+)
 
 // Search runs the lookups of one fetch, one at a time. It is safe for concurrent use. A nil Search looks up nothing.
 type Search struct {
-	finder    *Finder
-	root      cid.Cid
-	namespace string
-	cancel    context.CancelFunc
-	running   sync.WaitGroup
-	due       chan struct{} // signals that active was set
-	received  chan struct{} // signals that a block has arrived
-	admitted  chan struct{} // see Admitted
+	finder   *Finder
+	root     cid.Cid
+	request  request
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+	due      chan struct{} // signals that active was set
+	received chan struct{} // signals that a block has arrived
+	working  chan struct{} // see Working
 
 	mu      sync.Mutex
 	active  bool          // a lookup is queued or running
@@ -38,13 +45,14 @@ type Search struct {
 
 // Start starts the search of a fetch, and returns it with the context for the fetch's bitswap sessions. The search
 // must be closed. It is nil if f is.
-func (f *Finder) Start(ctx context.Context, root cid.Cid, namespace string) (*Search, context.Context) {
+func (f *Finder) Start(ctx context.Context, pin api.Pin) (*Search, context.Context) {
 	if f == nil {
 		return nil, ctx
 	}
 	lookups, cancel := context.WithCancel(ctx)
-	s := &Search{finder: f, root: root, namespace: namespace, cancel: cancel, due: make(chan struct{}, 1),
-		received: make(chan struct{}, 1), admitted: make(chan struct{}, 1), changed: make(chan struct{})}
+	s := &Search{finder: f, root: pin.Cid.Cid, cancel: cancel,
+		request: request{namespace: pin.Namespace, urgent: pin.Priority == api.PriorityHigh, pinnedAt: pin.Timestamp},
+		due:     make(chan struct{}, 1), received: make(chan struct{}, 1), working: make(chan struct{}, 1), changed: make(chan struct{})}
 	s.running.Go(func() {
 		for lookups.Err() == nil {
 			select {
@@ -77,13 +85,14 @@ func (s *Search) Look(block cid.Cid) {
 	s.schedule()
 }
 
-// Repeat is Look for the same block, if none has arrived since the last call of Look.
+// Repeat is Look for the same block, or for the root if a block has arrived since the last call of Look.
 func (s *Search) Repeat() {
 	if s == nil {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.block = cmp.Or(s.block, s.root)
 	s.schedule()
 }
 
@@ -104,7 +113,9 @@ func (s *Search) missing() cid.Cid {
 
 // attempt waits for a slot and makes a lookup, unless blocks arrive first.
 func (s *Search) attempt(ctx context.Context) {
-	t := s.finder.queue.enter(s.namespace, s.missing() == s.root && s.finder.missed.Contains(s.root))
+	r, atRoot := s.request, s.missing() == s.root
+	r.retry, r.urgent = atRoot && s.finder.missed.Contains(s.root), r.urgent || !atRoot
+	t := s.finder.queue.enter(r)
 	defer s.finder.queue.leave(t)
 	waited := !t.isAdmitted()
 	for !t.isAdmitted() && s.missing().Defined() && ctx.Err() == nil {
@@ -119,8 +130,8 @@ func (s *Search) attempt(ctx context.Context) {
 		s.mu.Unlock()
 		return
 	}
-	if waited && !s.began {
-		signal(s.admitted)
+	if !s.began {
+		defer s.signalWork(ctx, waited)()
 	}
 	// A provider that has sent the root is worth a dial at once. Those of dead content are not.
 	l := &lookup{finder: s.finder, connected: s.connected, redial: s.block != s.root && !s.began, found: map[peer.ID]bool{}}
@@ -132,6 +143,20 @@ func (s *Search) attempt(ctx context.Context) {
 	} else {
 		s.finder.missed.Remove(s.root)
 	}
+}
+
+// signalWork signals Working until stop is called.
+func (s *Search) signalWork(ctx context.Context, atOnce bool) (stop func()) {
+	if atOnce {
+		signal(s.working)
+	}
+	ctx, stop = context.WithCancel(ctx)
+	s.running.Go(func() {
+		for backoff.Sleep(ctx, workingInterval) {
+			signal(s.working)
+		}
+	})
+	return stop
 }
 
 // end schedules the next lookup if blocks have arrived since this one began, and the fetch is waiting again.
@@ -206,12 +231,12 @@ func (s *Search) Received() {
 	signal(s.received)
 }
 
-// Admitted signals that the first lookup since the last block has begun, after a wait in the queue.
-func (s *Search) Admitted() <-chan struct{} {
+// Working signals that the first lookup since the last block has left the queue, and then that it is still running.
+func (s *Search) Working() <-chan struct{} {
 	if s == nil {
 		return nil
 	}
-	return s.admitted
+	return s.working
 }
 
 // Pending reports whether the first lookup since the last block is still queued or running.

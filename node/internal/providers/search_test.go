@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/internal/httpguard"
@@ -90,9 +91,13 @@ func (n *internet) ClearBackoff(id peer.ID) {
 func key(name string, n int) cid.Cid { return blocks.NewBlock(fmt.Append(nil, name, n)).Cid() }
 
 func look(t *testing.T, f *Finder, namespace string, root cid.Cid) *Search {
-	s, _ := f.Start(t.Context(), root, namespace)
+	return lookFor(t, f, api.Pin{Cid: api.NewCid(root), Timestamp: time.Now(), Namespace: namespace})
+}
+
+func lookFor(t *testing.T, f *Finder, pin api.Pin) *Search {
+	s, _ := f.Start(t.Context(), pin)
 	t.Cleanup(s.Close)
-	s.Look(root)
+	s.Look(pin.Cid.Cid)
 	synctest.Wait()
 	return s
 }
@@ -106,7 +111,7 @@ func TestSessionFindsProvidersOfRootAndBlock(t *testing.T) {
 		root, leaf := key("root", 0), key("leaf", 0)
 		n := &internet{records: map[cid.Cid][]peer.ID{root: {"down", "up1", "self"}, leaf: {"up2", "up1"}}}
 		f := NewFinder(n, n, nil)
-		s, ctx := f.Start(t.Context(), root, "")
+		s, ctx := f.Start(t.Context(), api.Pin{Cid: api.NewCid(root)})
 		defer s.Close()
 		var got []peer.ID
 		for provider := range f.FindProvidersAsync(ctx, leaf, 0) {
@@ -209,7 +214,7 @@ func TestQueuedLookup(t *testing.T) {
 		if got := stateOf(waiting); !got.Queued || !waiting.Pending() || stateOf(served).Queued || served.Pending() {
 			t.Errorf("in the queue: %+v", got)
 		}
-		<-waiting.Admitted()
+		<-waiting.Working()
 		if got := stateOf(waiting); got.Queued || !waiting.Pending() {
 			t.Errorf("while it runs: %+v", got)
 		}
@@ -231,6 +236,36 @@ func TestStallDuringAnEarlierLookup(t *testing.T) {
 		time.Sleep(missTime + hitTime)
 		if len(s.Reached()) != 1 {
 			t.Errorf("lookups: %v", n.lookups())
+		}
+	})
+}
+
+func TestNewAndUrgentPinsPassABacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &internet{}
+		f := NewFinder(n, n, nil)
+		for i := range 10 * maxLookups {
+			look(t, f, "", key("dead", i))
+		}
+		time.Sleep(time.Second)
+		lookFor(t, f, api.Pin{Cid: api.NewCid(key("urgent", 0)), PinOptions: api.PinOptions{Priority: api.PriorityHigh}})
+		look(t, f, "", key("new", 0))
+		time.Sleep(missTime)
+		for _, want := range []cid.Cid{key("urgent", 0), key("new", 0), key("dead", maxLookups)} {
+			if !slices.Contains(n.lookups(), want) {
+				t.Errorf("%s is not among the first %d lookups", want, len(n.lookups()))
+			}
+		}
+	})
+}
+
+func TestSlowLookupSignalsWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		root := key("root", 0)
+		n := &internet{records: map[cid.Cid][]peer.ID{root: {"down"}}}
+		s, began := look(t, NewFinder(n, n, nil), "", root), time.Now()
+		if <-s.Working(); time.Since(began) != workingInterval || !s.Pending() {
+			t.Errorf("signal after %s", time.Since(began))
 		}
 	})
 }

@@ -25,15 +25,6 @@ func Aborted(rec Record, now int64) Record {
 	return rec
 }
 
-// Unattempted is like Aborted for a fetch that was cancelled while its provider lookup waited behind others. Unless
-// its priority is high, it waits among the retries, of which few run at once, so that it delays no new pin or repair.
-func Unattempted(rec Record, now int64) Record {
-	if rec = Aborted(rec, now); rec.Class != High {
-		rec.Class = Retry
-	}
-	return rec
-}
-
 // Interrupted is like Aborted for an operation that the tracker's shutdown cancelled. The record
 // gets its old queue position back, so that the order of pins is preserved. A due time in the past
 // is safe because no queue is being read.

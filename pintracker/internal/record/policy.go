@@ -191,6 +191,25 @@ func (p *Policy) Failed(rec Record, status api.TrackerStatus, err error, now int
 		}
 		return rec
 	}
+	return p.withBackoff(rec, now)
+}
+
+// Unattempted returns the record after a fetch was cancelled while its provider lookup waited behind others, which
+// is no attempt. A pin that has failed before keeps its error and its backoff. Others wait among the retries, of which
+// few run at once, unless their priority is high.
+func (p *Policy) Unattempted(rec Record, now int64) Record {
+	if rec.Attempts > 0 && rec.ErrText != "" {
+		rec.Status, rec.Since, rec.Class = api.StatusPinError, now, Retry
+		return p.withBackoff(rec, now)
+	}
+	if rec = Aborted(rec, now); rec.Class != High {
+		rec.Class = Retry
+	}
+	return rec
+}
+
+// withBackoff sets when a record that has failed is due.
+func (p *Policy) withBackoff(rec Record, now int64) Record {
 	delay := p.RetryMax
 	if shift := rec.Attempts - 1; shift < 20 {
 		delay = min(p.RetryMin<<shift, p.RetryMax)

@@ -126,3 +126,16 @@ func TestFailedAreSpread(t *testing.T) {
 		}
 	}
 }
+
+func TestUnattemptedRetryKeepsItsBackoff(t *testing.T) {
+	p := newPolicy()
+	rec, _ := p.Converge(Record{}, false, pinAged(0, api.ModeRecursive, 1), true, now)
+	for range p.DeadAfter {
+		rec = p.Failed(rec, api.StatusPinError, errors.New("no provider found"), now)
+	}
+	got := p.Unattempted(Started(rec, now), now)
+	if got.Status != api.StatusPinError || got.Class != Dead || got.Attempts != rec.Attempts || got.ErrText != rec.ErrText ||
+		time.Duration(got.Due-now) < p.DeadDelay/2 {
+		t.Errorf("%+v", got)
+	}
+}
