@@ -11,7 +11,6 @@ import (
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
@@ -29,7 +28,7 @@ func (f *fetch) round(ctx context.Context, first bool) error {
 	if err := f.fetchFromShards(ctx); err != nil || len(f.missing) == 0 {
 		return err
 	}
-	if !f.atRoot() || !first { // skip the members if rootBatcher has just requested the root from them
+	if !f.leavesRootToSearch(first) {
 		if err := f.fetchFromMembers(ctx); err != nil || len(f.missing) == 0 {
 			return err
 		}
@@ -40,10 +39,7 @@ func (f *fetch) round(ctx context.Context, first bool) error {
 		}
 	}
 	f.needOrigins()
-	f.node.peers.demand.add(idsOf(f.holders)) // bitswap asks only connected nodes
-	if f.receiver != "" {
-		f.node.peers.demand.add([]peer.ID{f.receiver})
-	}
+	f.demandHolders()
 	if err := f.fetchFromGateways(ctx); err != nil || len(f.missing) == 0 {
 		return err
 	}

@@ -159,9 +159,10 @@ func (l *memberLinks) closeIdle() {
 }
 
 // noteWants remembers the blocks that bitswap is looking for. It reports whether there are any, and
-// members that it may not be asking.
+// members that nobody may be asking. With Lend and Elsewhere, fetches and reads ask all members directly.
 func (l *memberLinks) noteWants() bool {
-	if l.wants = nil; len(l.members) == len(l.neighbours) {
+	direct := l.peers.config.Lend != nil && l.peers.config.Elsewhere != nil
+	if l.wants = nil; direct || len(l.members) == len(l.neighbours) {
 		return false
 	}
 	for _, c := range l.open.bitswap.GetWantlist() {
