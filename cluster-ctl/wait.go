@@ -134,10 +134,15 @@ func (p *program) waitFor(ctx context.Context, pin api.Pin, w waitOptions) (api.
 	waitCtx, cancel := w.limitTime(ctx)
 	defer cancel()
 	awaited, live, began := w.awaited(pin), p.Live(), time.Now()
+	estimate := waitEstimate{pin: awaited, stat: p.cluster.Stat}
 	info, err := pinwait.One(waitCtx, awaited, w.target, waitInterval, func() (api.GlobalPinInfo, error) {
 		info, err := p.cluster.Status(waitCtx, pin.Cid, false)
 		if err == nil && w.wait {
-			live.Set(describeWait(info, awaited, w.target, time.Since(began)))
+			headline, details := describeWait(info, awaited, w.target, time.Since(began))
+			if p.estimates(pin, w) {
+				details = append(estimate.describe(waitCtx, info), details...)
+			}
+			live.Set(headline, details)
 		}
 		return info, err
 	})

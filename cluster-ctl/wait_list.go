@@ -20,10 +20,17 @@ type listWait struct {
 	*program
 	options    waitOptions
 	list       pinwait.List
-	added      map[api.Cid]bool
+	added      map[api.Cid]listedPin
 	live       *show.Live
 	began      time.Time
-	unfinished []api.GlobalPinInfo // of the last batch
+	unfinished []api.GlobalPinInfo       // of the last batch
+	shown      map[api.Cid]*waitEstimate // of the pins that details has named
+}
+
+// listedPin is what an estimate needs of a pin. A list may have millions.
+type listedPin struct {
+	limit     int32
+	estimated bool
 }
 
 // newListWait returns nil unless options asks to wait. addResult and wait accept a nil receiver.
@@ -31,8 +38,8 @@ func (p *program) newListWait(options waitOptions) *listWait {
 	if !options.wait {
 		return nil
 	}
-	w := &listWait{program: p, options: options, added: map[api.Cid]bool{}, live: p.Live()}
-	w.list = pinwait.List{Target: options.target, Interval: waitInterval, Progress: w.showProgress, Failure: w.showFailure,
+	w := &listWait{program: p, options: options, added: map[api.Cid]listedPin{}, shown: map[api.Cid]*waitEstimate{}, live: p.Live()}
+	w.list = pinwait.List{Target: options.target, Interval: waitInterval, Failure: w.showFailure,
 		Statuses: func(ctx context.Context, cids []api.Cid) iter.Seq2[api.GlobalPinInfo, error] {
 			return p.cluster.StatusAll(ctx, api.StatusQuery{Cids: cids, OmitRemote: true})
 		}}
@@ -41,8 +48,8 @@ func (p *program) newListWait(options waitOptions) *listWait {
 
 // add adds a pin to wait for.
 func (w *listWait) add(pin api.Pin) {
-	if !w.added[pin.Cid] { // a list can name a CID twice
-		w.added[pin.Cid] = true
+	if _, twice := w.added[pin.Cid]; !twice {
+		w.added[pin.Cid] = listedPin{int32(w.options.awaited(pin).Limit), w.estimates(pin, w.options)}
 		w.list.Add(w.options.awaited(pin))
 	}
 }
@@ -68,6 +75,7 @@ func (w *listWait) wait(ctx context.Context) error {
 	waitCtx, cancel := w.options.limitTime(ctx)
 	defer cancel()
 	w.began = time.Now()
+	w.list.Progress = func(unfinished []api.GlobalPinInfo) { w.showProgress(waitCtx, unfinished) }
 	total, target := w.list.Left(), w.options.target
 	err := w.list.Wait(waitCtx)
 	w.live.Clear()
@@ -76,7 +84,7 @@ func (w *listWait) wait(ctx context.Context) error {
 	}
 	switch {
 	case waitCtx.Err() != nil && ctx.Err() == nil && err != nil:
-		details := w.details()
+		details := w.details(waitCtx)
 		return &waitTimeoutError{strings.Join(append([]string{fmt.Sprintf("%s not %s yet: %v; the operation continues in the background",
 			pinsAre(uint64(w.list.Left())), target, context.Cause(waitCtx))}, details...), "\n")}
 	case api.CodeOf(err) == api.CodeForbidden:
@@ -87,27 +95,38 @@ func (w *listWait) wait(ctx context.Context) error {
 	return err
 }
 
-func (w *listWait) showProgress(unfinished []api.GlobalPinInfo) {
+func (w *listWait) showProgress(ctx context.Context, unfinished []api.GlobalPinInfo) {
 	w.unfinished = unfinished
 	failed := ""
 	if w.list.Failed > 0 {
 		failed = fmt.Sprintf(", %d failed", w.list.Failed)
 	}
 	w.live.Set(fmt.Sprintf("waiting for %s to be %s: %d done%s (%s)", english.Plural(w.list.Left(), "pin", ""),
-		w.options.target, w.list.Reached, failed, time.Since(w.began).Truncate(time.Second)), w.details())
+		w.options.target, w.list.Reached, failed, time.Since(w.began).Truncate(time.Second)), w.details(ctx))
 }
 
 // details names the first unfinished pins, each with the peers that it waits for.
-func (w *listWait) details() (lines []string) {
+func (w *listWait) details(ctx context.Context) (lines []string) {
 	const maxPins, maxPeers = 2, 2
 	for _, info := range w.unfinished[:min(len(w.unfinished), maxPins)] {
 		lines = append(lines, strings.TrimSpace(info.Cid.String()+"  "+show.Name(info.Name)))
 		peers, _ := show.Pending(info, w.options.target)
-		for _, peer := range peers[:min(len(peers), maxPeers)] {
-			lines = append(lines, "  "+peer)
+		for _, detail := range append(w.estimate(ctx, info), peers[:min(len(peers), maxPeers)]...) {
+			lines = append(lines, "  "+detail)
 		}
 	}
 	return lines
+}
+
+func (w *listWait) estimate(ctx context.Context, info api.GlobalPinInfo) []string {
+	pin := w.added[info.Cid]
+	if !pin.estimated {
+		return nil
+	}
+	if w.shown[info.Cid] == nil {
+		w.shown[info.Cid] = &waitEstimate{pin: pinwait.Pin{Cid: info.Cid, Limit: int(pin.limit)}, stat: w.cluster.Stat}
+	}
+	return w.shown[info.Cid].describe(ctx, info)
 }
 
 func (w *listWait) showFailure(err error) {
