@@ -48,14 +48,29 @@ type gatewaySearch struct {
 	found   chan cid.Cid       // nil unless a search is running
 	cancel  context.CancelFunc // nil until the first search
 	running sync.WaitGroup
+	since   sessionState // when the silence began
 }
 
-// postpone starts a new period of silence.
+// sessionState changes whenever a session requests or receives a block.
+type sessionState struct {
+	pending, inTransit int
+	visited            uint64
+}
+
+// postpone starts a new period of silence, unless a limit has kept the session from requesting anything.
 func (s *gatewaySearch) postpone() {
-	if !s.enabled {
+	visited, _ := s.fetch.walk.Progress()
+	now := sessionState{len(s.fetch.pending), s.fetch.inTransit(), visited}
+	if !s.enabled || now == s.since {
 		return
 	}
-	switch s.stop(); {
+	s.since = now
+	if s.found != nil {
+		if s.stop(); !s.fetch.onGateway.Defined() {
+			s.fetch.gateways.Release()
+		}
+	}
+	switch {
 	case s.due != nil || s.fetch.bitswapWon:
 		s.due = time.After(min(peerfetch.BitswapPatience, s.fetch.node.config.StallTimeout/4))
 	case s.fetch.atRoot(): // bitswap had its head start in rootBatcher
@@ -75,20 +90,19 @@ func (s *gatewaySearch) start(ctx context.Context) {
 		if !f.node.askAllMembers(ctx, wanted).Denied {
 			return
 		}
-		if c := f.gateways.Find(ctx, wanted); c.Defined() {
+		if c := f.gateways.Find(ctx, wanted, f.root); c.Defined() {
 			found <- c
 		}
 	})
 }
 
-// stop ends the search, so that the fetch can use its reader.
+// stop ends the search, so that the fetch can use its reader. A request goes on, because a gateway may take longer
+// than a session lasts.
 func (s *gatewaySearch) stop() {
 	if s.found != nil {
 		s.cancel()
 		s.running.Wait()
-		if s.found = nil; !s.fetch.onGateway.Defined() {
-			s.fetch.gateways.Release()
-		}
+		s.found = nil
 	}
 }
 

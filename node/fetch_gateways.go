@@ -24,8 +24,11 @@ const (
 	maxSetAside = 4 * fetchWindow
 )
 
-// errLeaveGateways ends a transfer from gateways, but not the fetch.
-var errLeaveGateways = errors.New("the gateways no longer deliver")
+// These end a transfer from gateways, but not the fetch.
+var (
+	errLeaveGateways  = errors.New("the gateways no longer deliver")
+	errStayAtGateways = errors.New("the next round must choose how to continue at the gateways")
+)
 
 // gatewayTransfer continues the traversal of a fetch strictly depth first, which is the order of a CAR. It takes each
 // block of f.missing with all its descendants, and then the rest of the walk.
@@ -65,35 +68,48 @@ func (f *fetch) fetchFromGateways(parent context.Context) error {
 		writes: time.Tick(gatewayWriteInterval), probes: time.Tick(peerfetch.ProbeInterval),
 		bitswap: sync.OnceValue(func() exchange.Fetcher { return peerread.NewBitswapSession(ctx, f.open.bitswap) })}
 	defer t.gauge.close()
-	t.chooseStart(ctx)
-	err := t.traverse(ctx)
+	err := t.run(ctx)
 	f.missing = append(f.missing, t.aside...)
-	if err == errLeaveGateways {
+	stay := atRoot && err == errNextRound
+	switch err {
+	case errLeaveGateways:
 		err = nil
+	case errStayAtGateways:
+		err, stay = errNextRound, true
 	}
 	if err = cmp.Or(t.write(ctx), ctx.Err(), err); err != nil && err != errNextRound {
 		return err
 	}
-	if !atRoot || err == nil {
+	if !stay {
 		f.onGateway = cid.Undef
 	}
 	f.gateways.Release() // advance may wait for a permit
+	if err := f.visitPrefetched(ctx); err != nil {
+		return err
+	}
 	return cmp.Or(f.advance(ctx), err)
 }
 
-// chooseStart requests the entire DAG, once, if little of it is local. Otherwise the block that was found comes first.
-func (t *gatewayTransfer) chooseStart(ctx context.Context) {
+// run requests the entire DAG, once, if little of it is local. Otherwise it rereads the DAG if that is better, or
+// begins with the block that was found.
+func (t *gatewayTransfer) run(ctx context.Context) error {
 	count, size := t.walk.Progress()
 	if !t.atRoot() && !t.askedForDAG && t.base == nil && count <= uint64(len(t.missing)) && size <= peerfetch.MaxGatewayBlock {
 		t.askedForDAG = true
 		if root, err := t.open.read(ctx, t.root); err == nil {
 			t.gateways.StartAt(root, t.missing)
-			return
+			return t.traverse(ctx)
+		}
+	}
+	if !t.atRoot() {
+		if car := t.planReread(); car != nil {
+			return t.reread(ctx, car)
 		}
 	}
 	if i := slices.Index(t.missing, t.onGateway); i > 0 {
 		t.missing[0], t.missing[i] = t.missing[i], t.missing[0]
 	}
+	return t.traverse(ctx)
 }
 
 func (t *gatewayTransfer) traverse(ctx context.Context) error {
@@ -118,6 +134,8 @@ func (t *gatewayTransfer) traverse(ctx context.Context) error {
 			return err
 		case visited && c == t.root: // the rest needs a permit, and only one holder downloads it
 			return errNextRound
+		case c != t.root && t.gateways.Interrupted():
+			return errStayAtGateways
 		case misses >= peerfetch.MaxMisses, !visited && len(t.aside)+len(t.missing) > maxSetAside:
 			return errLeaveGateways
 		}
@@ -158,41 +176,58 @@ func (t *gatewayTransfer) visit(ctx context.Context, c cid.Cid) (bool, error) {
 		return true, t.countRepeats(ctx, c)
 	}
 	quota, err := t.requestQuota(ctx)
-	if err == nil {
-		err = t.waitRateLimit(ctx, 0)
-	}
 	if err != nil {
 		return false, err
 	}
-	b, end := t.receive(ctx, c, quota)
-	if skipped := t.gateways.Skipped(); skipped > 0 {
-		t.tokens.Received(skipped)
-	}
+	b, end := t.receive(ctx, c, true, func(ctx context.Context) blocks.Block {
+		return t.gateways.Get(ctx, c, func() []cid.Cid { return t.upcoming(ctx, quota) })
+	})
 	if b == nil {
 		return false, end
 	}
-	t.tokens.Received(len(b.RawData()))
-	t.gauge.add(len(b.RawData()))
-	t.unwritten = append(t.unwritten, b)
-	err = t.walk.Visit(b)
-	if err == nil && (len(t.unwritten) >= writeBatchBlocks || t.gauge.own.Load() >= minRunBytes || t.node.fetchBuffer.full()) {
-		err = t.write(ctx)
-	}
-	return true, cmp.Or(err, end)
+	return true, cmp.Or(t.walk.Visit(b), t.keep(ctx, b), end)
 }
 
-// receive waits for a block, which is nil if no gateway has it. A block from bitswap comes with errLeaveGateways.
-func (t *gatewayTransfer) receive(parent context.Context, c cid.Cid, quota int) (blocks.Block, error) {
+// keep adds a block to the next write, and makes that write if it is due.
+func (t *gatewayTransfer) keep(ctx context.Context, b blocks.Block) error {
+	t.gauge.add(len(b.RawData()))
+	t.unwritten = append(t.unwritten, b)
+	if len(t.unwritten) >= writeBatchBlocks || t.gauge.own.Load() >= minRunBytes || t.node.fetchBuffer.full() {
+		return t.write(ctx)
+	}
+	return nil
+}
+
+// receive calls get within the rate limit. The block is nil if no gateway has it. With probe it may come from
+// bitswap, together with errLeaveGateways.
+func (t *gatewayTransfer) receive(ctx context.Context, c cid.Cid, probe bool, get func(context.Context) blocks.Block) (blocks.Block, error) {
+	if err := t.waitRateLimit(ctx, 0); err != nil {
+		return nil, err
+	}
+	probes := t.probes
+	if !probe {
+		probes = nil
+	}
+	b, err := t.await(ctx, c, probes, get)
+	if skipped := t.gateways.Skipped(); skipped > 0 {
+		t.tokens.Received(skipped)
+	}
+	if b != nil {
+		t.tokens.Received(len(b.RawData()))
+	}
+	return b, err
+}
+
+func (t *gatewayTransfer) await(parent context.Context, c cid.Cid, probes <-chan time.Time,
+	get func(context.Context) blocks.Block) (blocks.Block, error) {
 	var request sync.WaitGroup
 	defer request.Wait()
-	ctx, cancel := context.WithTimeout(parent, t.node.config.StallTimeout)
+	ctx, cancel := context.WithTimeout(parent, sourcegateway.Timeout+t.node.config.StallTimeout)
 	defer cancel()
 	fromGateways := make(chan blocks.Block, 1)
-	request.Go(func() {
-		fromGateways <- t.gateways.Get(ctx, c, func() []cid.Cid { return t.upcoming(ctx, quota) })
-	})
+	request.Go(func() { fromGateways <- get(ctx) })
 	var fromBitswap <-chan blocks.Block
-	for probes := t.probes; ; {
+	for {
 		var err error
 		select {
 		case b := <-fromGateways:
@@ -230,6 +265,7 @@ func (t *gatewayTransfer) write(ctx context.Context) error {
 		return err
 	}
 	t.node.counters.addFetched(batch)
+	t.providers.Received()
 	t.download.Stored(batch, true)
 	for _, b := range batch {
 		if err := t.countRepeats(ctx, b.Cid()); err != nil {

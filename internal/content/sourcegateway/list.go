@@ -8,13 +8,18 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// maxGateways keeps a search of stalling gateways, which starts one every two seconds, within a fetch session.
-const maxGateways = 8
+const (
+	// Timeout is how long a gateway may send no byte. Many gateways search for 30 seconds before they give up.
+	Timeout = 35 * time.Second
+	// maxGateways keeps a search of stalling gateways, which starts one every two seconds, within one attempt of a fetch.
+	maxGateways = 8
+)
 
 // List is the value of ipfs.source_gateways. Its text and JSON show only schemes and hosts.
 type List []string

@@ -28,6 +28,7 @@ const (
 // carStream is a CAR response in progress.
 type carStream struct {
 	from   *gateway
+	entire bool // it is the first CAR of the entire pin
 	cancel context.CancelFunc
 	blocks chan blocks.Block // they match their CIDs, but may belong to any DAG; closed at the end
 	room   *semaphore.Weighted

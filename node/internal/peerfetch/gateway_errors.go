@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/retryafter"
 )
 
@@ -16,27 +17,31 @@ const (
 	// A pause lasts as long as Retry-After says, within these limits.
 	minPause = time.Second
 	maxPause = 24 * time.Hour
+
+	retired = "has retired; replace it in ipfs.source_gateways"
 )
 
 // gatewayError says why a request failed. Customers see the text, so it quotes neither the URL, nor an error
 // of net/http, which may contain it, nor anything that the gateway wrote.
 type gatewayError struct {
-	text  string    // follows "source gateway 1"
-	final bool      // asking for the same block again is pointless
-	until time.Time // end of the pause that the gateway asks for, if any
-	retry bool      // the pause applies to all requests, and this one is repeated after it
+	text   string    // follows "source gateway 1"
+	final  bool      // asking for the same block again is pointless
+	until  time.Time // end of the pause that the gateway asks for, if any
+	pauses bool      // the pause applies to all requests: they are sent after it, or fail during it if final is set
 }
 
 func (e *gatewayError) Error() string { return "the source gateway " + e.text }
 
 var (
 	errWaiting    = &gatewayError{text: "has not answered yet"}
-	errSilent     = &gatewayError{text: "sent nothing for " + gatewayTimeout.String()}
+	errSilent     = &gatewayError{text: "sent nothing for " + sourcegateway.Timeout.String()}
 	errRedirect   = &gatewayError{text: "redirects to another address, which the operator must list instead", final: true}
 	errWrongData  = &gatewayError{text: "sent data that does not match the CID; it must support ?format=raw", final: true}
 	errLargeBlock = &gatewayError{text: "sent more than 2 MiB for one block; it must support ?format=raw", final: true}
 	errWeakHash   = &gatewayError{text: "was not asked, because the hash in the CID is not secure", final: true}
 	errBadCAR     = &gatewayError{text: "sent an incomplete or invalid CAR"}
+
+	errPrivateRedirect = &gatewayError{text: "redirects to a private address, which the operator must list instead", final: true}
 )
 
 // describe converts the error of a request.
@@ -63,15 +68,33 @@ func describe(err error) *gatewayError {
 func refusal(response *http.Response) *gatewayError {
 	code := response.StatusCode
 	e := &gatewayError{text: strings.TrimSpace(fmt.Sprintf("answered %d %s", code, http.StatusText(code)))}
+	pause, given := retryafter.Parse(response.Header, time.Now())
+	switch {
+	case code == http.StatusTooManyRequests && sunsetPassed(response.Header):
+		return &gatewayError{text: retired, final: true, pauses: true, until: time.Now().Add(min(max(pause, gatewayBackoff), maxPause))}
+	case code == http.StatusGone && sunsetPassed(response.Header):
+		e.text = retired
+	case code == http.StatusGone: // any customer can cause it with a blocked CID, so it pauses nothing
+		e.text += ": it has retired or blocks this content; list another in ipfs.source_gateways"
+	}
 	if code != http.StatusTooManyRequests && code != http.StatusServiceUnavailable {
 		e.final = code < http.StatusInternalServerError && code != http.StatusRequestTimeout
 		return e
 	}
-	pause, given := retryafter.Parse(response.Header, time.Now())
 	// A bare 503 may concern only this block, so it must not keep other pins waiting.
-	e.until, e.retry = time.Now().Add(min(max(pause, minPause), maxPause)), given || code == http.StatusTooManyRequests
+	e.until, e.pauses = time.Now().Add(min(max(pause, minPause), maxPause)), given || code == http.StatusTooManyRequests
 	if given {
 		e.text += " and asks to wait until " + e.until.UTC().Format(time.RFC3339)
 	}
 	return e
+}
+
+// sunsetPassed reports whether a response names a time of shutdown (RFC 8594) that is over by the server's own clock.
+func sunsetPassed(header http.Header) bool {
+	now, err := http.ParseTime(header.Get("Date"))
+	if err != nil {
+		now = time.Now()
+	}
+	sunset, err := http.ParseTime(header.Get("Sunset"))
+	return err == nil && !sunset.After(now)
 }

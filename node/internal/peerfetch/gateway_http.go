@@ -14,14 +14,15 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
 	// MaxGatewayBlock is the size in bytes of the largest block, as in bitswap.
 	MaxGatewayBlock = 2 << 20
-	// gatewayTimeout is how long a gateway may send no byte. It is shorter than a fetch's stall timeout.
-	gatewayTimeout = 15 * time.Second
+	// connectTimeout limits a dial, a TLS handshake and the silence before a ping.
+	connectTimeout = 15 * time.Second
 	// startTime is how long a request without a response counts against requestsPerGateway. Gateways search
 	// long for content that nobody has, and such pins must not hold up the others.
 	startTime    = time.Second
@@ -73,14 +74,16 @@ func (g *gateway) get(ctx context.Context, namespace string, c cid.Cid, format s
 		if release(); err == nil {
 			return body, nil
 		}
-		if failure := describe(err); !failure.retry {
+		if failure := describe(err); failure.final {
+			return nil, err
+		} else if !failure.pauses {
 			backoff.Sleep(ctx, time.Until(failure.until))
 			return nil, err
 		}
 	}
 }
 
-// awaitTurn returns when a request may be sent.
+// awaitTurn returns when a request may be sent. It fails at once for a gateway that has retired.
 func (g *gateway) awaitTurn(ctx context.Context, namespace string) (release func(), err error) {
 	own := g.startsOf(namespace)
 	for ctx.Err() == nil {
@@ -101,7 +104,9 @@ func (g *gateway) awaitTurn(ctx context.Context, namespace string) (release func
 			late := time.AfterFunc(startTime, free)
 			return func() { late.Stop(); free() }, nil
 		}
-		free()
+		if free(); pause.final {
+			return nil, pause
+		}
 		backoff.Sleep(ctx, time.Until(pause.until))
 	}
 	return nil, ctx.Err()
@@ -125,7 +130,7 @@ func (g *gateway) send(ctx context.Context, c cid.Cid, format string) (*response
 	if password, _ := at.User.Password(); at.User != nil { // as a header, it follows a redirect to a subdomain
 		request.SetBasicAuth(at.User.Username(), password)
 	}
-	body := &responseBody{cancel: cancel, silence: time.AfterFunc(gatewayTimeout, func() { cancel(errSilent) })}
+	body := &responseBody{cancel: cancel, silence: time.AfterFunc(sourcegateway.Timeout, func() { cancel(errSilent) })}
 	body.response, err = g.client.Do(request)
 	if body.silence.Stop(); err != nil {
 		cancel(err)
@@ -136,7 +141,7 @@ func (g *gateway) send(ctx context.Context, c cid.Cid, format string) (*response
 	}
 	defer body.close()
 	refused := refusal(body.response)
-	if refused.retry {
+	if refused.pauses {
 		g.pauseFor(refused)
 	}
 	body.silence.Reset(startTime)
@@ -152,7 +157,7 @@ type responseBody struct {
 }
 
 func (b *responseBody) Read(into []byte) (int, error) {
-	b.silence.Reset(gatewayTimeout)
+	b.silence.Reset(sourcegateway.Timeout)
 	n, err := b.response.Body.Read(into)
 	if !b.silence.Stop() {
 		return n, errSilent

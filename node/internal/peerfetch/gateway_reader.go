@@ -28,7 +28,8 @@ const (
 
 // GatewayReader downloads the blocks of one pin for a depth-first traversal. When the traversal descends
 // from a block that came by itself, the reader requests that block's DAG as a CAR. It requests single
-// blocks for whatever no CAR brings. So a transfer that was cut continues with the subtrees that it lacks.
+// blocks for whatever no CAR brings. So a transfer that was cut continues with the subtrees that it lacks,
+// unless the caller begins a Reread.
 //
 // It returns only the blocks that it is asked for, verified. Only Problems may be called concurrently.
 type GatewayReader struct {
@@ -38,9 +39,11 @@ type GatewayReader struct {
 	ahead    map[cid.Cid]*blockRequest
 	stream   *carStream   // or nil
 	parent   blocks.Block // at which the next CAR may start, or nil
+	atRoot   bool         // parent is from StartAt
 	supplier *gateway     // of the last single block
 	waste    int64        // bytes skipped minus bytes used
 	skipped  int          // see Skipped
+	rereads  rereads
 }
 
 // NewReader returns a reader, which must be released. Unless the pin is recursive it requests no CAR, because
@@ -52,13 +55,16 @@ func (g *Gateways) NewReader(namespace string, recursive bool) *GatewayReader {
 // Any reports whether the reader has a gateway to ask.
 func (r *GatewayReader) Any() bool { return r.singles.all.Any() }
 
+// Namespace returns that of the pin.
+func (r *GatewayReader) Namespace() string { return r.singles.namespace }
+
 // Release ends all requests and frees their blocks. The reader stays usable.
 func (r *GatewayReader) Release() {
 	r.closeCAR()
 	for _, request := range r.ahead {
 		request.cancel()
 	}
-	r.ahead, r.parent = nil, nil
+	r.ahead, r.parent, r.atRoot = nil, nil, false
 	r.singles.running.Wait()
 }
 
@@ -71,9 +77,21 @@ func (r *GatewayReader) Skipped() (bytes int) {
 	return bytes
 }
 
-// Find asks until a gateway sends one of the wanted blocks, and keeps that for Get. It returns cid.Undef if
-// ctx ends first.
-func (r *GatewayReader) Find(ctx context.Context, wanted []cid.Cid) cid.Cid {
+// Find asks until a gateway sends one of the wanted blocks, and keeps that for Get. After the first failure it
+// also accepts the pin's root, for a Reread. It returns cid.Undef if ctx ends first, and the next call then
+// continues with the request in progress.
+func (r *GatewayReader) Find(ctx context.Context, wanted []cid.Cid, root cid.Cid) cid.Cid {
+	wanted = slices.Clone(wanted)
+	if len(wanted) > 0 && r.MayReread() && !slices.Contains(wanted, root) {
+		wanted = slices.Insert(wanted, 1, root)
+	}
+	for c := range r.ahead {
+		if i := slices.Index(wanted, c); i < 0 {
+			r.drop(c)
+		} else {
+			wanted = slices.Insert(slices.Delete(wanted, i, i+1), 0, c)
+		}
+	}
 	for pause := backoff.New(minMissBackoff, maxMissBackoff); ctx.Err() == nil; pause.Wait(ctx) {
 		misses := 0
 		for _, c := range wanted {
@@ -91,7 +109,7 @@ func (r *GatewayReader) Find(ctx context.Context, wanted []cid.Cid) cid.Cid {
 	return cid.Undef
 }
 
-// StartAt makes the next CAR start at a block that the caller already has, and sorts missing into the order of
+// StartAt makes the next CAR start at the pin's root, which the caller already has, and sorts missing into the order of
 // its links.
 func (r *GatewayReader) StartAt(parent blocks.Block, missing []cid.Cid) {
 	links, position := r.singles.all.linksOf(parent), map[cid.Cid]int{}
@@ -99,23 +117,27 @@ func (r *GatewayReader) StartAt(parent blocks.Block, missing []cid.Cid) {
 		position[c] = i - len(links) // other blocks get 0, and come last
 	}
 	slices.SortStableFunc(missing, func(a, b cid.Cid) int { return cmp.Compare(position[a], position[b]) })
-	r.parent = parent
+	r.parent, r.atRoot, r.rereads.missed = parent, true, false
 }
 
 // Get returns a block, or nil if no gateway sends it or ctx ends. It may call upcoming for the missing blocks
 // that follow c and its descendants, at most sourcegateway.Lookahead.
 func (r *GatewayReader) Get(ctx context.Context, c cid.Cid, upcoming func() []cid.Cid) blocks.Block {
 	if r.openCAR(ctx, c); r.stream.mayBring(c) && secureHash(c) {
+		entire := r.stream.entire
 		if b := r.fromCAR(ctx, c); b != nil {
 			r.drop(c)
 			r.waste -= int64(len(b.RawData()))
 			return b
 		}
+		r.rereads.cut = r.rereads.cut || entire
 	}
 	if ctx.Err() != nil {
 		return nil
 	}
-	r.prefetch(ctx, append([]cid.Cid{c}, upcoming()...))
+	if !r.Interrupted() {
+		r.prefetch(ctx, append([]cid.Cid{c}, upcoming()...))
+	}
 	b := r.await(ctx, c)
 	if r.drop(c); b == nil {
 		return nil
@@ -128,14 +150,19 @@ func (r *GatewayReader) Get(ctx context.Context, c cid.Cid, upcoming func() []ci
 
 // openCAR starts a CAR if c is a child of the previous block.
 func (r *GatewayReader) openCAR(ctx context.Context, c cid.Cid) {
-	parent, from := r.parent, r.supplier
-	if r.parent = nil; parent == nil || from == nil || !r.recursive || r.waste >= 2*maxSkipBytes || !r.singles.servesCARs(from) ||
+	parent, entire, from := r.parent, r.atRoot, r.supplier
+	if r.parent, r.atRoot = nil, false; parent == nil || from == nil || !r.recursive || r.waste >= 2*maxSkipBytes || !r.singles.servesCARs(from) ||
 		!slices.Contains(r.singles.all.linksOf(parent), c) {
 		return
 	}
+	r.startCAR(ctx, from, parent.Cid())
+	r.stream.entire = entire
+}
+
+func (r *GatewayReader) startCAR(ctx context.Context, from *gateway, root cid.Cid) {
 	r.closeCAR()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stream, root := newCARStream(from, cancel), parent.Cid()
+	stream := newCARStream(from, cancel)
 	r.stream = stream
 	r.singles.running.Go(func() {
 		defer close(stream.blocks)
@@ -222,7 +249,7 @@ func (r *GatewayReader) request(ctx context.Context, c cid.Cid, except *gateway)
 	return r.ahead[c]
 }
 
-// await returns a single block or nil. It keeps the request only if that has succeeded.
+// await returns a single block or nil. It keeps the request unless that has failed.
 func (r *GatewayReader) await(ctx context.Context, c cid.Cid) blocks.Block {
 	request := r.request(ctx, c, nil)
 	select {
@@ -231,9 +258,10 @@ func (r *GatewayReader) await(ctx context.Context, c cid.Cid) blocks.Block {
 			r.supplier = request.from
 			return request.block
 		}
+		r.drop(c)
+		r.rereads.missed = true
 	case <-ctx.Done():
 	}
-	r.drop(c)
 	return nil
 }
 

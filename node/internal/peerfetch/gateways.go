@@ -31,6 +31,7 @@ const (
 // Gateways has none.
 type Gateways struct {
 	client   *http.Client
+	dialer   net.Dialer
 	logger   *slog.Logger
 	decoding sync.Mutex // decoding a large block takes many times its size
 	all      []*gateway // in the operator's order
@@ -44,7 +45,7 @@ type gateway struct {
 	bodies chan struct{} // semaphore for reading single blocks
 
 	mu           sync.Mutex
-	pause        *gatewayError // the response with the latest end of a Retry-After, or nil
+	pause        *gatewayError // the response whose pause ends last, or nil
 	demotedUntil time.Time
 	shares       map[string]chan struct{} // see startsOf
 	warned       time.Time
@@ -55,13 +56,14 @@ func NewGateways(list sourcegateway.List, logger *slog.Logger) *Gateways {
 	if len(list) == 0 {
 		return nil
 	}
+	g := &Gateways{logger: logger, dialer: net.Dialer{Timeout: connectTimeout}}
 	transport := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10,
 		MaxIdleConnsPerHost: requestsPerGateway, MaxIdleConns: 4 * requestsPerGateway, IdleConnTimeout: time.Minute,
-		DialContext: (&net.Dialer{Timeout: gatewayTimeout}).DialContext, ForceAttemptHTTP2: true,
-		TLSHandshakeTimeout: gatewayTimeout, HTTP2: &http.HTTP2Config{SendPingTimeout: gatewayTimeout},
+		DialContext: g.dial, ForceAttemptHTTP2: true,
+		TLSHandshakeTimeout: connectTimeout, HTTP2: &http.HTTP2Config{SendPingTimeout: connectTimeout},
 	}
-	g := &Gateways{logger: logger, client: &http.Client{Transport: transport, CheckRedirect: checkRedirect}}
+	g.client = &http.Client{Transport: transport, CheckRedirect: checkRedirect}
 	for _, text := range list {
 		if base, err := sourcegateway.Parse(text); err == nil { // the settings have been validated
 			g.all = append(g.all, &gateway{base: base, client: g.client, shares: map[string]chan struct{}{},
@@ -123,7 +125,7 @@ func (g *Gateways) linksOf(b blocks.Block) []cid.Cid {
 	return links
 }
 
-// paused returns the response whose Retry-After is in force, or nil.
+// paused returns the response whose pause is in force, or nil.
 func (g *gateway) paused() *gatewayError {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -208,7 +208,7 @@ func TestFailingGateways(t *testing.T) {
 			<-q.Context().Done()
 			return q.Context().Err()
 		},
-		"sent nothing for 15s":          stallingBody,
+		"sent nothing for 35s":          stallingBody,
 		"answered 401 Unauthorized":     answering(401, nil, []byte("SECRET")),
 		"answered 503":                  answering(503, nil, nil),
 		"sent data that does not match": answering(200, nil, []byte("<html>")),
@@ -217,13 +217,13 @@ func TestFailingGateways(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newGatewayRig(t, fault, "odd")
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), sourcegateway.Timeout+5*time.Second)
 			defer cancel()
 			reader := r.NewReader("", true)
-			found := reader.Find(ctx, []cid.Cid{r.root})
+			found := reader.Find(ctx, []cid.Cid{r.root}, r.root)
 			reader.Release()
 			if got := reader.Problems(); found.Defined() || !strings.HasPrefix(got, "source gateway 1 "+want) ||
-				strings.Contains(got+r.log.String(), "SECRET") || r.requests.Load() > 5 {
+				strings.Contains(got+r.log.String(), "SECRET") || r.requests.Load() > 6 {
 				t.Errorf("%s: %q after %d requests; log: %s", want, got, r.requests.Load(), &r.log)
 			}
 			r, began := newGatewayRig(t, fault, "odd", "good"), time.Now()
@@ -368,7 +368,7 @@ func TestMissingCIDsDelayNoOtherCustomer(t *testing.T) {
 				go func() {
 					reader := r.NewReader("other", true)
 					defer reader.Release()
-					reader.Find(t.Context(), []cid.Cid{lost})
+					reader.Find(t.Context(), []cid.Cid{lost}, lost)
 				}()
 			}
 			synctest.Wait()
