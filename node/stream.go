@@ -37,7 +37,7 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 	if pin.Sharding != nil && pin.Sharding.State == api.ShardsSplitting { // it reads whole copies or earlier shards
 		gateways = nil
 	}
-	outside := gateways.NewFetcher(pin.Namespace, sync.OnceValue(func() exchange.Fetcher {
+	outside := gateways.NewFetcher(pin.Namespace, pin.Cid.Cid, sync.OnceValue(func() exchange.Fetcher {
 		close(needed)
 		return peerread.NewBitswapSession(ctx, o.bitswap)
 	}), n.askAllMembers, sourcegateway.OrderOf(ctx))

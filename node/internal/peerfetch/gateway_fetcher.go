@@ -11,6 +11,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
@@ -28,6 +29,7 @@ const (
 // GatewayFetcher gets the blocks of one recursive pin from bitswap or the gateways, for a caller that stores
 // nothing. It is safe for concurrent use.
 type GatewayFetcher struct {
+	root        cid.Cid
 	bitswap     func() exchange.Fetcher
 	members     func(context.Context, []cid.Cid) Finding
 	order       *sourcegateway.Order
@@ -40,9 +42,9 @@ type GatewayFetcher struct {
 
 // NewFetcher returns a fetcher, which must be closed. It calls bitswap whenever it needs the session. Unless a
 // gateway is already delivering the pin, it asks one only for blocks that members has denied.
-func (g *Gateways) NewFetcher(namespace string, bitswap func() exchange.Fetcher,
+func (g *Gateways) NewFetcher(namespace string, root cid.Cid, bitswap func() exchange.Fetcher,
 	members func(context.Context, []cid.Cid) Finding, order *sourcegateway.Order) *GatewayFetcher {
-	return &GatewayFetcher{bitswap: bitswap, members: members, order: order, probes: time.Tick(ProbeInterval),
+	return &GatewayFetcher{root: root, bitswap: bitswap, members: members, order: order, probes: time.Tick(ProbeInterval),
 		turn: make(chan struct{}, 1), reader: g.NewReader(namespace, true)}
 }
 
@@ -151,12 +153,41 @@ func (f *GatewayFetcher) download(ctx context.Context, wanted []cid.Cid, out cha
 		wanted = slices.DeleteFunc(wanted, func(c cid.Cid) bool {
 			queue = queue[1:]
 			b := f.reader.Get(ctx, c, func() []cid.Cid { return queue[:min(len(queue), sourcegateway.Lookahead)] })
+			if b == nil {
+				b = f.reread(ctx, c)
+			}
 			return b != nil && send(ctx, out, b)
 		})
 		if <-f.turn; len(wanted) == 0 || !pause.Wait(ctx) {
 			return
 		}
 	}
+}
+
+// reread reads the CAR of the entire pin up to a block, if a gateway serves only roots. The CAR stays open.
+func (f *GatewayFetcher) reread(ctx context.Context, wanted cid.Cid) blocks.Block {
+	walk, err := dag.NewWalk(f.root, -1)
+	if err != nil || wanted == f.root || ctx.Err() != nil {
+		f.reader.rereads.missed = false
+		return nil
+	}
+	car := f.reader.Reread(0, 0)
+	for c, ok := walk.Next(); ok && car != nil; c, ok = walk.Next() {
+		b, inline := dag.Identity(c)
+		if !inline {
+			if car.Passed(c) {
+				continue
+			}
+			b = car.Get(ctx, c, c != wanted)
+		}
+		if b == nil || c == wanted {
+			return b
+		}
+		if walk.Visit(b) != nil { // the caller's traversal reports that
+			return nil
+		}
+	}
+	return nil
 }
 
 func send(ctx context.Context, out chan<- blocks.Block, b blocks.Block) bool {

@@ -311,7 +311,7 @@ func TestBitswapTakesOverAStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, began := newGatewayRig(t, onCARs(stallingBody), "odd"), time.Now()
 		var order sourcegateway.Order
-		fetcher := r.NewFetcher("", func() exchange.Fetcher { return bitswapOf{rig: r} }, noMemberHas, &order)
+		fetcher := r.NewFetcher("", r.root, func() exchange.Fetcher { return bitswapOf{rig: r} }, noMemberHas, &order)
 		defer fetcher.Close()
 		for i, b := range r.below(r.root) {
 			if _, err := fetcher.GetBlock(t.Context(), b.Cid()); err != nil || order.Strict() != (i == 0) {
@@ -337,7 +337,7 @@ func noMemberHas(context.Context, []cid.Cid) Finding { return Finding{Denied: tr
 func TestStreamWaitsForSlowMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newGatewayRig(t, nil, "good")
-		fetcher := r.NewFetcher("", func() exchange.Fetcher { return bitswapOf{rig: r} }, func(context.Context, []cid.Cid) Finding {
+		fetcher := r.NewFetcher("", r.root, func() exchange.Fetcher { return bitswapOf{rig: r} }, func(context.Context, []cid.Cid) Finding {
 			time.Sleep(time.Minute)
 			return Finding{Block: r.nodes[r.root]}
 		}, new(sourcegateway.Order))
