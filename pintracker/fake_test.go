@@ -376,6 +376,7 @@ type rig struct {
 	updater  Updater
 	held     func() int64
 	wall     func() time.Time
+	peer     *trackerseam.Peer
 
 	tracker *Tracker
 	cancel  context.CancelFunc
@@ -395,7 +396,7 @@ func (r *rig) open() *Tracker {
 		strays = nil
 	}
 	tracker, err := New(r.cfg, Deps{Source: r.source, Node: r.node, Strays: strays, Updater: r.updater, Current: r.current, FS: r.fs, Dir: r.dir, Events: r.events, Released: r.released, Needed: r.needed, Held: r.held, Wall: r.wall,
-		NamespaceLanes: func() bool { return true }})
+		Peer: r.peer, NamespaceLanes: func() bool { return true }})
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -52,6 +53,31 @@ func TestWaitingForALookupIsNoFailure(t *testing.T) {
 		got := r.status(c)
 		if time.Since(began) < time.Hour || got.AttemptCount != 1 || got.Reason != api.ReasonNoProviders || !strings.HasSuffix(got.Error, "; "+finding) {
 			t.Errorf("after %s: %+v", time.Since(began), got)
+		}
+	})
+}
+
+// More pins wait for a slow gateway than may be parked.
+func TestSlowSourceGatewayGetsItsTime(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		r.cfg.Workers, r.peer = 2, &trackerseam.Peer{SourceTimeout: sourcegateway.Timeout}
+		var cancelled atomic.Int64
+		r.node.small = func(api.Pin) bool { return true }
+		r.node.fetch = func(ctx context.Context, _ api.Pin, _ func(blocks, bytes uint64)) error {
+			err := takeTime(ctx, 30*time.Second)
+			if err != nil {
+				cancelled.Add(1)
+			}
+			return err
+		}
+		for n := range 100 {
+			r.source.pin(nthCid(n), api.ModeRecursive, "", self)
+		}
+		r.start()
+		defer r.stop()
+		time.Sleep(5 * time.Minute)
+		if pinned := len(r.all(api.StatusQuery{Filter: api.StatusPinned})); pinned != 100 || cancelled.Load() > 0 {
+			t.Errorf("%d are pinned, and %d fetches were cancelled", pinned, cancelled.Load())
 		}
 	})
 }

@@ -109,6 +109,7 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 		pinned, lossSearch.CorruptOnly(), deps.Logger)
 	r.onRepeated, r.onRepaired, r.onPinned = scrubber.Repeated, scrubber.Repaired, scrubber.Fetched
 	workers := workersFor(cfg, deps.Held)
+	workers.sourceTimeout = deps.Peer.SourceTimeout
 	outage := &nodeOutage{node: deps.Node}
 	pinner := &pinner{reconciler: r, node: deps.Node, outage: outage, wake: newSignal()}
 	unpinner := &unpinner{reconciler: r, node: deps.Node, orphans: deps.Strays, released: deps.Released, mayUnpin: deps.MayUnpin,

@@ -103,11 +103,12 @@ func (f *fetch) copyProgress(rec *record.Record) {
 // fetch that receives nothing is parked and frees its worker until blocks arrive again, so
 // unavailable content does not block other pins.
 type workerPool struct {
-	limit        int           // minimum number of workers; all slot limits derive from it
-	fetchTimeout time.Duration // a fetch fails after this long without a block (Config.Patience)
-	parkings     atomic.Uint64 // how often a fetch has been parked
-	building     *share.Pool   // a slot for each fetch in stageBuilding
-	builders     *share.Pool   // a slot for each of those that writes shards
+	limit         int           // minimum number of workers; all slot limits derive from it
+	fetchTimeout  time.Duration // a fetch fails after this long without a block (Config.Patience)
+	sourceTimeout time.Duration // added to minParkedTime, so that a slow source gateway can answer
+	parkings      atomic.Uint64 // how often a fetch has been parked
+	building      *share.Pool   // a slot for each fetch in stageBuilding
+	builders      *share.Pool   // a slot for each of those that writes shards
 
 	mu          sync.Mutex
 	running     map[*fetch]struct{}
@@ -367,7 +368,7 @@ func (w *workerPool) park(now time.Time) {
 			a.startedAt.Compare(b.startedAt))
 	})
 	for _, f := range parked {
-		if idle := f.idleFor(now); excess > 0 && idle >= minParkedTime && w.parksTooMany(f.namespace) {
+		if idle := f.idleFor(now); excess > 0 && idle >= minParkedTime+w.sourceTimeout && w.parksTooMany(f.namespace) {
 			f.cancel(stallError(idle))
 			excess--
 		}

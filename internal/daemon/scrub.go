@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 	"github.com/holdfast-ipfs/holdfast/node"
 )
@@ -13,6 +14,9 @@ func (d *Daemon) trackerPeer() *trackerseam.Peer {
 	out := &trackerseam.Peer{ClaimsOn: d.state.ClaimsOn, DefaultScrubRate: hasDefaultScrubRate(d.settings.InUse())}
 	if embedded, is := d.node.(*node.Node); is {
 		out.Store = trackerseam.StoreOf(embedded)
+	}
+	if len(sourceGatewaysOf(d.opts.Config)) > 0 {
+		out.SourceTimeout = sourcegateway.Timeout
 	}
 	return out
 }

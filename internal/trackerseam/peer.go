@@ -1,6 +1,8 @@
 package trackerseam
 
 import (
+	"time"
+
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -14,6 +16,8 @@ type Peer struct {
 	ClaimsOn func(cid.Cid) ([]api.Claim, error) // oldest first
 	// DefaultScrubRate means that the operator has set no rate limit. The default does not apply to a node with packs.
 	DefaultScrubRate bool
+	// SourceTimeout is how long the node waits for a source gateway, or 0 if it has none.
+	SourceTimeout time.Duration
 	// NeverStored is set by the tracker. It reports whether a pin had failed, and had never been complete here,
 	// when the repository's ID last changed.
 	NeverStored func(cid.Cid) (bool, error)
