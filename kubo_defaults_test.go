@@ -1,6 +1,9 @@
 package holdfast_test
 
 import (
+	"bytes"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,5 +31,15 @@ func TestJoinerInheritsKuboDefaults(t *testing.T) {
 		if err != nil || got.IPFSNetwork.KuboDefaults != want {
 			t.Errorf("ipfs.kubo_defaults is %v (%v), want %v", got.IPFSNetwork.KuboDefaults, err, want)
 		}
+	}
+}
+
+func TestStartSaysPublic(t *testing.T) {
+	settings := quiet("first")
+	settings["ipfs.public"], settings["ipfs.bootstrap"] = "true", ""
+	var log bytes.Buffer
+	_, stop := start(t, holdfast.Options{Dir: t.TempDir(), Settings: settings, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	if err := stop(); err != nil || !strings.Contains(log.String(), "this peer is public") {
+		t.Errorf("%v; the log is\n%s", err, &log)
 	}
 }

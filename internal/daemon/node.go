@@ -31,10 +31,7 @@ import (
 
 // openNode returns the external IPFS node if one is configured, and otherwise the embedded one.
 func (d *Daemon) openNode(contract.Wanted) (Node, error) {
-	if own := d.opts.Config; own.IPFSNode == "" {
-		if own.IPFSPublic {
-			d.logger.Info(netconf.PublicNotice(own.IPFSSwarm, own.Network().DelegatedRouters))
-		}
+	if d.opts.Config.IPFSNode == "" {
 		return d.openEmbeddedNode(d.blockSources)
 	}
 	c, err := externalNodeConfig(d.opts.Config, d.ID())
@@ -109,6 +106,13 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		Denied:             d.denied,
 		MaxConnections:     d.fds.IPFS,
 	}, o.Logger.With("part", "node"))
+}
+
+// logPublic says so if the peer is public. It must follow loadSettings, because the routers may be the cluster's.
+func (d *Daemon) logPublic() {
+	if c := d.settings.Combined().Config; c.IPFSPublic && c.IPFSNode == "" {
+		d.logger.Info(netconf.PublicNotice(c.IPFSSwarm, c.Network().DelegatedRouters))
+	}
 }
 
 func (d *Daemon) nodeCluster() nodeseam.Cluster {

@@ -85,6 +85,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 // startCore starts the components that must run even while the pinset is being replaced because it
 // differs from the cluster's.
 func (d *Daemon) startCore(g *worker.Group) error {
+	d.logPublic()
 	g.Start("node", d.node.Run)
 	g.Start("log", d.log.Run)
 	if d.host != nil {
