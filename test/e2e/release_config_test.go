@@ -138,7 +138,6 @@ func TestReleaseKeepsNetworkSettings(t *testing.T) {
 	const router = "http://127.0.0.1:1"
 	old := releaseProgram(t, configRelease, "cluster-service")
 	p := newPeerOf(t, configRelease, workDir(t), "peer")
-	p.env[holdVersion] = "true"
 	p.startReady()
 	set := func(values ...string) {
 		t.Helper()
@@ -148,6 +147,7 @@ func TestReleaseKeepsNetworkSettings(t *testing.T) {
 		})
 	}
 	set("replication.max=3")
+	p.env[holdVersion] = "true"
 	p.restartWith("")
 	set("ipfs.bootstrap=auto", "ipfs.delegated_routers="+router)
 	p.restartWith(old)
