@@ -135,11 +135,7 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 		w = synced
 	}
 	if slices.Contains([]string{"config", "config/show", "bootstrap", "bootstrap/list"}, call.Name) {
-		shown := &configResponse{ResponseWriter: w}
-		if shown.sections, err = n.peers.currentSections(o); err != nil {
-			rpcError(w, http.StatusInternalServerError, "read the node's config: "+err.Error())
-			return
-		}
+		shown := &configResponse{ResponseWriter: w, sections: n.peers.currentSections(o)}
 		defer shown.finish()
 		w = shown
 	}

@@ -47,14 +47,12 @@ func (p *peerManager) overlayNetwork(k *kubo.Config) {
 }
 
 // currentSections returns the overridden sections of Kubo's config as they are now.
-func (p *peerManager) currentSections(o *openNode) (map[string]json.RawMessage, error) {
-	atStart, err := o.core.Repo.Config()
-	if err != nil {
-		return nil, err
-	}
+func (p *peerManager) currentSections(o *openNode) map[string]json.RawMessage {
+	atStart, _ := o.core.Repo.Config() // it is in memory
 	k := *atStart
 	p.overlayNetwork(&k)
-	return overlaidSections(&k)
+	sections, _ := overlaidSections(&k) // Kubo has read the same types from JSON
+	return sections
 }
 
 // autoRouting returns the DHT together with the current routers.

@@ -42,7 +42,6 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 		return err
 	}
 	d.mfsHistory.List = d.localNode.Trees
-	d.settings.FollowNetwork(d.localNode.SetNetwork)
 	d.alertSources = append(d.alertSources, d.node.Conditions, d.mfsHistory.Conditions)
 	if err := d.openRescue(); err != nil {
 		return err
@@ -86,6 +85,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 // differs from the cluster's.
 func (d *Daemon) startCore(g *worker.Group) error {
 	d.logPublic()
+	d.settings.FollowNetwork(d.localNode.SetNetwork)
 	g.Start("node", d.node.Run)
 	g.Start("log", d.log.Run)
 	if d.host != nil {
