@@ -5,6 +5,7 @@ package e2e
 import (
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
@@ -42,4 +43,24 @@ func TestClusterWideNetwork(t *testing.T) {
 		soon confirmed
 		{ ipfs swarm/peers; ipfs config/show; } >seen
 		if grep -F -e $node -e $host: seen; then exit 1; fi`)
+}
+
+// A new member whose bootstrap node is dead joins the public DHT through a member that is no DHT server, and
+// needs neither after a restart.
+func TestJoinThroughMemberBehindNAT(t *testing.T) {
+	t.Parallel()
+	home := fixture.Site{NAT: "home"}
+	d := deployOnInternet(t, fixture.Options{Sites: []fixture.Site{home}})
+	joined := d.NewPeerAt("peer1", home)
+	_, id, _ := strings.Cut(d.Internet.Bootstrap[0], "/p2p/")
+	joined.Env = append(joined.Env, "CLUSTER_IPFS_DELEGATED_ROUTERS=", "CLUSTER_IPFS_BOOTSTRAP=/ip4/"+d.Internet.Servers[0].IP+"/tcp/1/p2p/"+id)
+	script := settingsShell + `
+		reached() { curl -q -fsS -u $CLUSTER_CREDENTIALS -X POST localhost:9095/api/v0/swarm/peers | grep -F /` + d.Internet.Servers[1].IP + `/; }
+		soon reached`
+	joined.Join()
+	joined.Shell(script)
+	joined.Stop()
+	d.Peers[0].Kill()
+	joined.Start()
+	joined.Shell(script)
 }
