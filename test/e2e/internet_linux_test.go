@@ -93,6 +93,8 @@ func TestPinFromTheInternetAndServeIt(t *testing.T) {
 	}
 
 	sendOnly(t, d, provider, size/3, "of a new pin", func() { d.Peers[0].Run("cluster-ctl", "pin", "add", "--replication", "3", root) })
+	// From its restart on, the provider dials nobody. In so small a DHT it would reach the peers, which then need no lookup.
+	provider.Shell(`ipfs config Routing.Type none; ipfs config --json Provide.Enabled false; ipfs config --json Bootstrap '[]'`)
 	provider.Kill()
 	sendOnly(t, d, provider, size/3, "after the provider's restart", provider.Start)
 	for _, p := range d.Peers {
