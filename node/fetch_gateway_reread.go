@@ -48,7 +48,11 @@ func (t *gatewayTransfer) reread(ctx context.Context, car *peerfetch.Reread) err
 		r.lacked[dag.Key(c)] = true
 	}
 	for c, ok := order.Next(); ok && len(t.missing) > 0; c, ok = order.Next() {
-		if visited, err := r.step(ctx, c); err != nil || !visited {
+		visited, err := r.step(ctx, c)
+		if err == nil && car.Down() {
+			return errLeaveGateways
+		}
+		if err != nil || !visited {
 			return cmp.Or(err, errStayAtGateways)
 		}
 	}

@@ -245,3 +245,30 @@ func TestSourceGatewayResumesUnderARateLimit(t *testing.T) {
 	}
 	g.requireFetch(t, n)
 }
+
+// The CAR is cut because the gateway restarts. It is back after two requests for the root.
+func TestSourceGatewayRestartsDuringACAR(t *testing.T) {
+	for _, onlyRoots := range []bool{false, true} {
+		g := emptyGateway(t)
+		root := g.directory(t, g.files(t, "", 400, 4096)...)
+		cut := cutOnceAt(g.all[40])
+		var down, failed atomic.Int64
+		g.lacks = func(r *http.Request, b blocks.Block) bool {
+			if down.Load() > 0 {
+				if failed.Add(1); b == root {
+					down.Add(-1)
+				}
+				panic(http.ErrAbortHandler)
+			}
+			if cut(r, b) {
+				down.Store(2)
+				return true
+			}
+			return onlyRoots && !asksFor(r, root)
+		}
+		g.requireFetch(t, g.client(t, testConfig(t)))
+		if answered := g.requests.Load() - failed.Load(); answered > 10 && !onlyRoots {
+			t.Errorf("%d requests", answered)
+		}
+	}
+}

@@ -99,6 +99,7 @@ func (r *GatewayReader) Find(ctx context.Context, wanted []cid.Cid, root cid.Cid
 				continue
 			}
 			if r.await(ctx, c) != nil {
+				r.rereads.missed = r.rereads.missed && c == root
 				return c
 			}
 			if misses++; ctx.Err() != nil || misses%MaxMisses == 0 && !pause.Wait(ctx) {

@@ -2,6 +2,7 @@ package peerfetch
 
 import (
 	"context"
+	"time"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -16,6 +17,8 @@ const (
 	fewRequests = 3
 	// maxFutileRereads is how many rereads in a row may bring nothing new.
 	maxFutileRereads = 2
+	// maxOutages is how many rereads do not count because the gateway was down.
+	maxOutages = 3
 	// leafProbes is how many leaves a gateway must send singly to count as one that serves any block. One of
 	// them may be the root of another pin.
 	leafProbes = 3
@@ -23,9 +26,9 @@ const (
 
 // rereads is what a reader remembers between its Rereads.
 type rereads struct {
-	begun, futile int
-	cut           bool // since the last one, the CAR of the entire pin has ended early
-	missed        bool // since the last one, no gateway has sent a single block that was requested
+	begun, futile, outages int
+	cut                    bool // since the last one, the CAR of the entire pin has ended early
+	missed                 bool // since the last one, no gateway has sent a single block that was requested
 }
 
 // Reread is another download of the CAR of an entire pin, including the blocks that the node has. It saves
@@ -33,6 +36,7 @@ type rereads struct {
 type Reread struct {
 	reader    *GatewayReader
 	opened    bool
+	down      bool
 	allowance int64 // bytes of known blocks, after which it goes on only if the gateway refuses single ones
 	probes    int   // leaves that the gateway has sent singly
 	onlyRoots bool
@@ -73,13 +77,7 @@ func (p *Reread) Passed(c cid.Cid) bool {
 func (p *Reread) Get(ctx context.Context, c cid.Cid, known bool) blocks.Block {
 	r := p.reader
 	if !p.opened {
-		p.opened = true
-		root := r.await(ctx, c)
-		if r.drop(c); root != nil && r.singles.servesCARs(r.supplier) {
-			r.startCAR(ctx, r.supplier, c)
-		}
-		r.rereads.missed = false
-		return root
+		return p.open(ctx, c)
 	}
 	if !r.stream.mayBring(c) || !secureHash(c) {
 		return nil
@@ -96,6 +94,31 @@ func (p *Reread) Get(ctx context.Context, c cid.Cid, known bool) blocks.Block {
 	}
 	return b
 }
+
+// open returns the root, and requests the CAR from the gateway that has sent it.
+func (p *Reread) open(ctx context.Context, c cid.Cid) blocks.Block {
+	r, began := p.reader, time.Now()
+	root := r.await(ctx, c)
+	r.drop(c)
+	p.opened, r.rereads.missed = true, false
+	switch {
+	case root != nil && r.singles.servesCARs(r.supplier):
+		r.startCAR(ctx, r.supplier, c)
+	case root != nil:
+	case time.Since(began) >= hedgeDelay: // the gateways have searched for it, and would take as long again
+		r.rereads.futile = maxFutileRereads
+	case len(r.singles.candidates(c)) > 0 && r.rereads.outages < maxOutages:
+		p.down = true
+		r.rereads.begun--
+		r.rereads.futile--
+		r.rereads.outages++
+	}
+	return root
+}
+
+// Down reports whether the gateways have failed at once without refusing the root. The caller should then wait
+// for them with Find.
+func (p *Reread) Down() bool { return p.down }
 
 // affords reports whether to go on after a block that the node had.
 func (p *Reread) affords(ctx context.Context, b blocks.Block) bool {
