@@ -5,7 +5,6 @@ package e2e
 import (
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
@@ -52,7 +51,7 @@ func TestJoinThroughMemberBehindNAT(t *testing.T) {
 	home := fixture.Site{NAT: "home"}
 	d := deployOnInternet(t, fixture.Options{Sites: []fixture.Site{home}})
 	joined := d.NewPeerAt("peer1", home)
-	_, id, _ := strings.Cut(d.Internet.Bootstrap[0], "/p2p/")
+	const id = "12D3KooWEks2S21Gd4MYnSnHgm2A4LE3Qj6HHYVeDQTErssuhrwe" // of no node, or the member would know its address
 	joined.Env = append(joined.Env, "CLUSTER_IPFS_DELEGATED_ROUTERS=", "CLUSTER_IPFS_BOOTSTRAP=/ip4/"+d.Internet.Servers[0].IP+"/tcp/1/p2p/"+id)
 	script := settingsShell + `
 		reached() { curl -q -fsS -u $CLUSTER_CREDENTIALS -X POST localhost:9095/api/v0/swarm/peers | grep -F /` + d.Internet.Servers[1].IP + `/; }
