@@ -114,8 +114,9 @@ func guardHTTP(build kubop2p.HostOption, guard httpguard.Guard) kubop2p.HostOpti
 // configuredAddresses returns the addresses that a member or the settings give a node.
 func (p *peerManager) configuredAddresses(id peer.ID) []multiaddr.Multiaddr {
 	known := slices.Clone(p.memberSet()[id].Addrs)
-	for _, text := range slices.Concat(p.config.Bootstrap, p.config.Peering) {
-		if info, err := peer.AddrInfoFromString(text); err == nil && info.ID == id {
+	peering, _ := p.config.peeringPeers() // validated by New
+	for _, info := range slices.Concat(p.network.Load().bootstrapNodes, peering) {
+		if info.ID == id {
 			known = append(known, info.Addrs...)
 		}
 	}

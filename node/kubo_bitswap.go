@@ -65,7 +65,11 @@ func newBitswap(in bitswapParts) (*bitswap.Bitswap, error) {
 			return nil, fmt.Errorf("set up HTTP retrieval: %w", err)
 		}
 	}
-	sources.BitSwapNetwork = network.New(in.Host.Peerstore(), sources.libp2p, sources.http)
+	if sources.BitSwapNetwork = sources.http; in.Config.Bitswap.Libp2pEnabled.WithDefault(kuboconfig.DefaultBitswapLibp2pEnabled) {
+		sources.BitSwapNetwork = network.New(in.Host.Peerstore(), sources.libp2p, sources.http)
+	} else if sources.http == nil {
+		return nil, errors.New("the repository's config turns Bitswap.Libp2pEnabled off, and HTTP retrieval is off too; turn one of them on")
+	}
 	reads, err := providerquerymanager.New(sources, in.Router, providerquerymanager.WithMaxProviders(kubonode.DefaultMaxProviders))
 	if err != nil {
 		return nil, err

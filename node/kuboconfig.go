@@ -69,9 +69,7 @@ func (c Config) overlay(k *kubo.Config) {
 	k.Datastore.StorageGCWatermark = int64(c.GCWatermark)
 	k.Experimental.FilestoreEnabled, k.Experimental.UrlstoreEnabled = false, false
 	k.Version.SwarmCheckEnabled = kubo.False
-	// Send wants to every connected node. Kubo would skip those outside the LAN that have sent nothing
-	// yet, such as an origin or a client that has dialled a delegate.
-	k.Internal.Bitswap = &kubo.InternalBitswap{BroadcastControl: &kubo.BitswapBroadcastControl{Enable: kubo.False}}
+	k.Internal.Bitswap = nil // see newBitswap
 	if c.Public {
 		c.overlayPublic(k)
 	} else {
