@@ -54,7 +54,8 @@ func TestPrivateClusterContactsNobody(t *testing.T) {
 // listeners returns the ports below the ephemeral range on which the machine listens, and the transports of its IPFS node.
 func listeners(t *testing.T, p *fixture.Peer) []string {
 	t.Helper()
-	sockets := p.Shell(`ss -Hltun 'sport < :32768' | awk '{ print $1 "/" $5 }'`)
+	// Each outgoing WebRTC connection opens mDNS's port while it lasts, also in the releases.
+	sockets := p.Shell(`ss -Hltun 'sport < :32768 and sport != :5353' | awk '{ print $1 "/" $5 }'`)
 	transports := p.Shell(localIPFS + ` swarm addrs listen | sed 's,/` + p.IP + `/,/IP/,'`)
 	return slices.Sorted(strings.FieldsSeq(sockets + "\n" + transports))
 }
