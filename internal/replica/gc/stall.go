@@ -104,7 +104,7 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 			if status.AttemptCount < unplacedAttempts && status.NextAttempt != nil {
 				working, active = "waiting for space or peers for its shards on "+status.PeerName, true
 			}
-		case !j.stalledOn(view, status, e):
+		case !j.stalledOn(view, status, e) || j.failedBeforeCopy(view, status, reports):
 			working = status.Status.String() + " on " + status.PeerName
 			active = active || status.Status != api.StatusPinError
 		}
@@ -143,6 +143,19 @@ func (j *stallChecker) stalledOn(holder api.PeerView, status api.PinInfoShort, b
 		return max(age, 0)+fairAttempt <= j.allUp
 	}
 	return j.searching(holder, status)
+}
+
+// failedBeforeCopy reports whether a holder will retry an attempt that may have asked the members before one of them
+// had its complete copy. Its failure then says nothing about the content.
+func (j *stallChecker) failedBeforeCopy(holder api.PeerView, status api.PinInfoShort, reports copies.Reports) bool {
+	if status.Status != api.StatusPinError || status.NextAttempt == nil || status.ErrorCode != api.CodeUnavailable {
+		return false
+	}
+	asked := ageOf(holder, status)
+	if status.Blocks == 0 {
+		asked += fairAttempt
+	}
+	return reports.Any(func(h copies.Holder) bool { return h.Complete() && ageOf(j.views[h.Peer], h.PinInfoShort) < asked })
 }
 
 // advances reports whether an attempt is running and has lately begun or counted a block. A retry counts the local

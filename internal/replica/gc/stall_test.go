@@ -102,3 +102,27 @@ func TestSilentHolderWithWrongClocks(t *testing.T) {
 		}
 	}
 }
+
+// The content may have come from outside after the second holder had asked all members for it.
+func TestFailureBeforeTheFirstCopyIsNoStall(t *testing.T) {
+	now := time.Now()
+	for name, test := range map[string]struct {
+		after   time.Duration // the first copy
+		blocks  uint64
+		stalled bool
+	}{
+		"before it":                   {-time.Minute, 5, false},
+		"just after it, without root": {time.Second, 0, false},
+		"just after it, with blocks":  {time.Second, 5, true},
+		"long after it":               {time.Minute, 0, true},
+	} {
+		first, second := api.PinInfoShort{Status: api.StatusPinned, Timestamp: now.Add(-2 * time.Minute)}, notFound(1)
+		second.Timestamp, second.Blocks = first.Timestamp.Add(test.after), test.blocks
+		reports := copies.In(api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"a": first, "b": second}})
+		for _, e := range []entry{{}, {stalled: true, blocks: test.blocks}} {
+			if (&stallChecker{now: now, allUp: time.Hour}).update(&e, api.Pin{Cid: cidOf(name)}, reports); e.stalled != test.stalled {
+				t.Errorf("%s: stalled is %t", name, e.stalled)
+			}
+		}
+	}
+}
