@@ -34,12 +34,13 @@ type rereads struct {
 // Reread is another download of the CAR of an entire pin, including the blocks that the node has. It saves
 // requests after a cut, and is the only way to resume at a gateway that serves nothing but roots.
 type Reread struct {
-	reader    *GatewayReader
-	opened    bool
-	down      bool
-	allowance int64 // bytes of known blocks, after which it goes on only if the gateway refuses single ones
-	probes    int   // leaves that the gateway has sent singly
-	onlyRoots bool
+	reader      *GatewayReader
+	opened      bool
+	down        bool
+	allowance   int64 // bytes of known blocks, after which it goes on only if the gateway refuses single ones
+	probes      int   // leaves that the gateway has sent singly
+	onlyRoots   bool
+	probeFailed bool // the last request for a leaf has failed
 }
 
 // MayReread reports whether Reread can still be of use.
@@ -126,10 +127,10 @@ func (p *Reread) affords(ctx context.Context, b blocks.Block) bool {
 		return true
 	}
 	if _, err := p.reader.stream.from.block(ctx, p.reader.singles.namespace, b.Cid()); err != nil {
-		p.onlyRoots = true
+		p.onlyRoots, p.probeFailed = describe(err).final || p.probeFailed, true // one server error may be temporary
 		return ctx.Err() == nil
 	}
 	p.reader.skipped += len(b.RawData())
-	p.probes++
+	p.probes, p.probeFailed = p.probes+1, false
 	return p.probes < leafProbes
 }
