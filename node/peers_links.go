@@ -12,6 +12,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
+
+	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 )
 
 // searchDelay is how long the connected nodes get to send a block that bitswap wants, before the
@@ -59,6 +61,11 @@ func (l *memberLinks) update() {
 		old, known := l.members[id]
 		if known && neighbours[id] == l.neighbours[id] && slices.EqualFunc(old.Addrs, info.Addrs, multiaddr.Multiaddr.Equal) {
 			continue
+		}
+		if !known && connected(l.open, id) {
+			if err := announce.DropServer(kubo.PeerHost.EventBus(), id); err != nil {
+				l.peers.logger.Debug("a new member may remain an AutoNAT server", "peer", id, "error", err)
+			}
 		}
 		exemptFromFilters(kubo.Filters, info)
 		kubo.PeerHost.ConnManager().Protect(id, peering.ConnmgrTag)

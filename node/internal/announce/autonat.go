@@ -82,26 +82,32 @@ func (e Evidence) directVerdict(direct []multiaddr.Multiaddr) verdict {
 	foreign := func(a multiaddr.Multiaddr) bool {
 		return !slices.ContainsFunc(own, func(b multiaddr.Multiaddr) bool { return a[0].Equal(&b[0]) })
 	}
-	open := e.overall == network.ReachabilityPublic || len(e.passed) > 0
 	if at := slices.IndexFunc(direct, func(a multiaddr.Multiaddr) bool {
 		// An open port says nothing about another machine's IP address. A name is taken to mean this machine.
-		return multiaddr.Contains(e.passed, a) || open && (len(own) == 0 || !foreign(a) || hostName(a) != "")
+		return multiaddr.Contains(e.passed, a) || e.portIsOpen(a) && (len(own) == 0 || !foreign(a) || hostName(a) != "")
 	}); at >= 0 {
 		return verdict{state: api.ReachabilityDirect}
 	}
-	untested := slices.IndexFunc(direct, foreign)
+	untested := slices.IndexFunc(direct, func(a multiaddr.Multiaddr) bool { return foreign(a) || len(e.passed) > 0 })
 	switch {
 	case len(direct) == 0 && (len(e.failed) == 0 || len(e.passed) > 0):
 		return verdict{state: api.ReachabilityNone, early: true, detail: "its IPFS node announces no public address of its own", remedy: addressRemedy}
 	case len(direct) == 0:
 		return closedPort(e.failed[0])
-	case !open && e.overall != network.ReachabilityPrivate:
+	case len(e.passed) == 0 && e.overall == network.ReachabilityUnknown:
 		return verdict{state: api.ReachabilityUnknown, detail: "no outside node has tested its addresses yet"}
 	case untested >= 0:
 		return verdict{state: api.ReachabilityUnknown, remedy: checkRemedy,
 			detail: fmt.Sprintf("AutoNAT cannot confirm the announced address %s", direct[untested])}
 	}
 	return closedPort(direct[0])
+}
+
+// portIsOpen reports whether a test vouches for the TCP or UDP port of addr. AutoNAT v1 does not name the port that passed.
+func (e Evidence) portIsOpen(addr multiaddr.Multiaddr) bool {
+	return e.overall == network.ReachabilityPublic || slices.ContainsFunc(e.passed, func(passed multiaddr.Multiaddr) bool {
+		return len(addr) > 1 && len(passed) > 1 && addr[1].Equal(&passed[1])
+	})
 }
 
 func closedPort(addr multiaddr.Multiaddr) verdict {

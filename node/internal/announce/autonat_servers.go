@@ -3,6 +3,7 @@ package announce
 import (
 	"slices"
 
+	"github.com/libp2p/go-libp2p/core/event"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
 	"github.com/libp2p/go-libp2p/core/protocol"
@@ -18,6 +19,17 @@ func TestedByOutsiders(store peerstore.Peerstore, isMember func(peer.ID) bool) p
 		return store // libp2p refuses it
 	}
 	return outsideServers{store, certified, isMember}
+}
+
+// DropServer makes AutoNAT v2 read the protocols of a connected node again, after it has become a member.
+// Otherwise it stays a server until it disconnects.
+func DropServer(bus event.Bus, id peer.ID) error {
+	emitter, err := bus.Emitter(new(event.EvtPeerProtocolsUpdated))
+	if err != nil {
+		return err
+	}
+	defer emitter.Close()
+	return emitter.Emit(event.EvtPeerProtocolsUpdated{Peer: id, Removed: []protocol.ID{autonat.AutoNATProto, autonatv2.DialProtocol}})
 }
 
 type outsideServers struct {

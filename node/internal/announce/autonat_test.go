@@ -61,6 +61,10 @@ func TestVerdict(t *testing.T) {
 		"announces what failed":  {Evidence{published: own, failed: own}, none, "Open the ports"},
 		"name of a balancer":     {Evidence{published: addrs(named), failed: own, overall: closed}, unknown, "swarm connect"},
 		"address of a balancer":  {Evidence{published: addrs(elsewhere), failed: own, overall: closed}, unknown, "swarm connect"},
+		"mistyped port":          {Evidence{published: addrs("/ip4/1.2.3.4/tcp/4002"), passed: own, overall: closed}, unknown, "swarm connect"},
+		"name, mistyped port":    {Evidence{published: addrs("/dns4/a.example.org/tcp/4002"), passed: own}, unknown, "swarm connect"},
+		"name, other transport":  {Evidence{published: addrs(named), passed: own[1:], failed: own[:1]}, unknown, "swarm connect"},
+		"forwarded port":         {Evidence{published: addrs("/ip4/1.2.3.4/tcp/4002"), passed: own, overall: open}, direct, ""},
 		"mistyped address":       {Evidence{published: addrs(elsewhere), passed: own, overall: open}, unknown, "swarm connect"},
 	} {
 		if got := c.verdict(); got.state != api.ReachabilityDisconnected || got.announces {
