@@ -60,13 +60,10 @@ func (a *Result) carrySwarm(k kuboSwarm) {
 	if slices.ContainsFunc(k.Addresses.NoAnnounce, func(r string) bool { return !server || !slices.Contains(k.Swarm.AddrFilters, r) }) {
 		a.Notes = append(a.Notes, "not carried over: Addresses.NoAnnounce: set ipfs.filter_private, or list the addresses to announce in ipfs.announce")
 	}
-	if _, private := a.Settings["ipfs.public"]; private {
-		return
-	}
 	if k.Swarm.DisableNatPortMap {
 		a.Settings["ipfs.port_mapping"] = false
 	}
-	// ipfs.kubo_defaults must not turn on what was off in Kubo.
+	// ipfs.kubo_defaults must not turn on what was off in Kubo, even if the peer becomes public only later.
 	if _, own := a.Settings["ipfs.delegated_routers"]; !own && !k.usesDefaultRouters() {
 		a.Settings["ipfs.delegated_routers"] = []string{}
 	}

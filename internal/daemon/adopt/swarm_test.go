@@ -46,3 +46,14 @@ func TestCarrySwarm(t *testing.T) {
 		}
 	}
 }
+
+func TestPrivateKuboKeepsWhatIsOff(t *testing.T) {
+	var k kuboSwarm
+	k.Swarm.DisableNatPortMap, k.HTTPRetrieval.Enabled = true, new(bool)
+	got := Result{Settings: map[string]any{"ipfs.public": false}}
+	got.carrySwarm(k)
+	want := map[string]any{"ipfs.public": false, "ipfs.port_mapping": false, "ipfs.delegated_routers": []string{}, "ipfs.http_retrieval": false}
+	if !reflect.DeepEqual(got.Settings, want) || len(got.Notes) > 0 {
+		t.Errorf("%v, notes %q", got.Settings, got.Notes)
+	}
+}
