@@ -75,3 +75,18 @@ func TestInitSaysPublic(t *testing.T) {
 		t.Errorf("init --private says:\n%s", out)
 	}
 }
+
+func TestJoinSaysWhoseRoutersApply(t *testing.T) {
+	for own, flags := range map[bool]map[string]string{false: nil, true: {"ipfs.delegated_routers": "https://router.example"}} {
+		joined, err := config.Load("", func(string) (string, bool) { return "", false }, flags)
+		if err != nil {
+			t.Fatal(err)
+		}
+		joined.IPFSDelegatedRouters = []string{"https://router.example"}
+		var out strings.Builder
+		program{streams: streams{err: &out}}.noteJoinedPublic(joined)
+		if got := out.String(); strings.Count(got, "router.example") != 1 || strings.Contains(got, "the cluster's") == own {
+			t.Errorf("routers of its own: %t:\n%s", own, got)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -80,7 +81,7 @@ func (p program) join(c *cli.Context, token join.Token) error {
 	if err != nil {
 		notes = append(notes, "correct this before starting the peer: "+err.Error())
 	} else {
-		p.notePublic(joined.Config)
+		p.noteJoinedPublic(joined)
 	}
 	for _, text := range notes {
 		fmt.Fprintln(p.err, "note:", text)
@@ -91,6 +92,23 @@ func (p program) join(c *cli.Context, token join.Token) error {
 	p.warnSmallDisks(c, settings.Config)
 	fmt.Fprintf(p.out, "peer %s admitted to cluster %s\n\nStart it with: cluster-service daemon%s\n", identity.ID, token.ClusterID, dirHint(c))
 	return nil
+}
+
+// noteJoinedPublic is notePublic for a peer that does not know the cluster's routers yet.
+func (p program) noteJoinedPublic(joined config.Effective) {
+	settings := joined.Config
+	own := slices.ContainsFunc(joined.Lines(), func(l config.Line) bool { return l.Key == "ipfs.delegated_routers" && l.Source != "default" })
+	if own || !settings.IPFSPublic || settings.IPFSNode != "" {
+		p.notePublic(settings)
+		return
+	}
+	text := "the CIDs that it looks up are sent to the routers in the cluster's ipfs.delegated_routers, if that is set"
+	if len(settings.IPFSDelegatedRouters) > 0 {
+		text += ", and otherwise to " + strings.Join(settings.IPFSDelegatedRouters, " and ")
+	}
+	settings.IPFSDelegatedRouters = nil
+	p.notePublic(settings)
+	fmt.Fprintln(p.err, "note:", text)
 }
 
 // settingsAfterJoin loads the settings with what the peer has inherited, and returns notes about that.

@@ -103,6 +103,7 @@ type Daemon struct {
 	unpinned      *share.Unpinned
 	corruptPinset string // where a corrupt pinset was moved at startup, if any
 	emptyPinset   bool   // the pinset had applied nothing at startup
+	networkHeld   bool   // see followNetwork
 	log           *consensus.Log
 	tracker       *pintracker.Tracker
 	trackerSeam   *trackerseam.Peer

@@ -34,10 +34,9 @@ func (d *Daemon) serve(ctx context.Context, listeners, components *worker.Group)
 	d.setStage("applying the Raft log to the pinset")
 	d.catchUp(ctx)
 	d.awaitBootstrap(ctx)
+	d.confirmNetwork(ctx, components)
 	d.setStage("reporting to the leader")
-	expected := func() bool {
-		return len(d.log.Members()) > 1 && d.membership.Outside() == nil && time.Now().Before(leaderDeadline)
-	}
+	expected := func() bool { return d.isOneOfSeveral() && time.Now().Before(leaderDeadline) }
 	if err := firstReport(ctx, d.monitor.Report, expected); err != nil {
 		d.logger.Debug("first report to the leader failed; will retry", "err", err)
 	}
@@ -68,6 +67,10 @@ func (d *Daemon) serve(ctx context.Context, listeners, components *worker.Group)
 		}
 		return d.membership.Leave(d.cluster.Leave, d.state)
 	}
+}
+
+func (d *Daemon) isOneOfSeveral() bool {
+	return len(d.log.Members()) > 1 && d.membership.Outside() == nil
 }
 
 // awaitBootstrap waits until the founder of a new cluster has committed itself as the first member. Before

@@ -68,7 +68,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 	if err := d.openCluster(); err != nil {
 		return err
 	}
-	_ = d.loadSettings(ctx) // before this peer can lead; followSettings repeats it and reports a failure
+	d.followNetwork(d.loadSettings(ctx) == nil) // load before this peer can lead; followSettings repeats it and reports a failure
 	// Kubo keeps the table reachable after it stops, and through the pings the entire peer.
 	g.AtStop("peer health", func() error { d.disconnectHealth(); return nil })
 	if err = d.startCore(g); err == nil {
@@ -84,8 +84,6 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 // startCore starts the components that must run even while the pinset is being replaced because it
 // differs from the cluster's.
 func (d *Daemon) startCore(g *worker.Group) error {
-	d.logPublic()
-	d.settings.FollowNetwork(d.localNode.SetNetwork)
 	g.Start("node", d.node.Run)
 	g.Start("log", d.log.Run)
 	if d.host != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
-// The cluster's bootstrap list and routers reach a running public peer. A private peer ignores them, although it
-// admits the node.
+// The cluster's bootstrap list and routers reach a running public peer, and one that joins. A private peer ignores
+// them, although it admits the node.
 func TestClusterWideNetwork(t *testing.T) {
 	t.Parallel()
 	d := fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), Bare: true, Sites: make([]fixture.Site, 2)})
@@ -42,6 +42,13 @@ func TestClusterWideNetwork(t *testing.T) {
 		soon confirmed
 		{ ipfs swarm/peers; ipfs config/show; } >seen
 		if grep -F -e $node -e $host: seen; then exit 1; fi`)
+
+	joined := d.NewPeer("joined")
+	joined.Env = slices.Concat(joined.Env, []string{"CLUSTER_IPFS_PUBLIC=true", "CLUSTER_IPFS_ALLOW_MIXED=true"})
+	joined.Join()
+	joined.Shell(shell + `
+		soon has bootstrap/list $node
+		has 'config?arg=Routing.DelegatedRouters' $host:8080`)
 }
 
 // A new member whose bootstrap node is dead joins the public DHT through a member that is no DHT server, and

@@ -30,11 +30,27 @@ func (s *Settings) FollowNetwork(apply func(bootstrap, routers []string)) {
 	s.publishNetwork(s.Combined())
 }
 
+// HoldNetwork sets whether FollowNetwork passes only the lists that the peer sets itself. It is for the time
+// in which the cluster's values are unknown.
+func (s *Settings) HoldNetwork(held bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.networkHeld = held
+	s.publishNetwork(s.Combined())
+}
+
 func (s *Settings) publishNetwork(c *settings.Combined) {
-	if s.applyNetwork != nil {
-		used := c.Config.Network()
-		s.applyNetwork(used.Bootstrap, used.DelegatedRouters)
+	if s.applyNetwork == nil {
+		return
 	}
+	used := c.Config.Network()
+	if s.networkHeld && !c.Overrides("ipfs.bootstrap") {
+		used.Bootstrap = nil
+	}
+	if s.networkHeld && !c.Overrides("ipfs.delegated_routers") {
+		used.DelegatedRouters = nil
+	}
+	s.applyNetwork(used.Bootstrap, used.DelegatedRouters)
 }
 
 // Combined returns the settings in use, including the cluster-wide ones. It takes no lock.

@@ -1,6 +1,7 @@
 package reload
 
 import (
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -71,5 +72,24 @@ func TestUsersOfTheCluster(t *testing.T) {
 	reload("ann:own")
 	if expect("own", ""); marker.InUse() {
 		t.Error("the marker outlasts the peer's switch to its own users")
+	}
+}
+
+func TestHeldNetworkHasOnlyThePeersOwnLists(t *testing.T) {
+	own := config.New()
+	own.IPFSPublic, own.IPFSDelegatedRouters = true, []string{"https://router.example"}
+	for key, want := range map[string]string{"peername": "[] []", "ipfs.bootstrap": "[auto] []", "ipfs.delegated_routers": "[] [https://router.example]"} {
+		sources := map[string]string{"ipfs.bootstrap": "default", "ipfs.delegated_routers": "default"}
+		sources[key] = "file"
+		s := New(own, sources, nil, nil, slog.New(slog.DiscardHandler))
+		var got string
+		s.HoldNetwork(true)
+		s.FollowNetwork(func(bootstrap, routers []string) { got = fmt.Sprint(bootstrap, routers) })
+		if got != want {
+			t.Errorf("held, with its own %s: %s, want %s", key, got, want)
+		}
+		if s.HoldNetwork(false); got != "[auto] [https://router.example]" {
+			t.Errorf("released, with its own %s: %s", key, got)
+		}
 	}
 }

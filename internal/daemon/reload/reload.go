@@ -39,6 +39,7 @@ type Settings struct {
 	err         error                   // error of the last reload
 
 	applyNetwork func(bootstrap, routers []string) // nil without an embedded node
+	networkHeld  bool                              // see HoldNetwork
 }
 
 // New returns the settings of a peer that starts with c. sources says where each value came from,
