@@ -32,6 +32,8 @@ type retrieval struct {
 	guard    httpguard.Guard
 	isMember func(peer.ID) bool
 	finder   *providers.Finder // set by newBitswap
+
+	skipsBroadcast func(peer.ID) bool // called only for members
 }
 
 type bitswapParts struct {
@@ -70,6 +72,7 @@ func newBitswap(in bitswapParts) (*bitswap.Bitswap, error) {
 	} else if sources.http == nil {
 		return nil, errors.New("the repository's config turns Bitswap.Libp2pEnabled off, and HTTP retrieval is off too; turn one of them on")
 	}
+	sources.BitSwapNetwork = broadcastFilter{sources.BitSwapNetwork, own.retrieval.isMember, own.retrieval.skipsBroadcast}
 	reads, err := providerquerymanager.New(sources, in.Router, providerquerymanager.WithMaxProviders(kubonode.DefaultMaxProviders))
 	if err != nil {
 		return nil, err

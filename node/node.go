@@ -333,7 +333,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	names := ipnssync.NewNames(n.ipnsCluster())
 	extended := extendedRepo{Repo: repo, names: names, provide: n.config.Provide, denied: n.config.Denied,
 		serves: n.denylistFilter(), members: n.membersOf(repo.store), relay: n.relay, seams: n.seams, cycle: n.reprovideCycle(repo.store),
-		retrieval: &retrieval{guard: n.peers.httpGuard(), isMember: n.peers.isMember}}
+		retrieval: &retrieval{guard: n.peers.httpGuard(), isMember: n.peers.isMember, skipsBroadcast: n.peers.skipsBroadcast}}
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
 		Online: n.seams == nil, Permanent: true, Repo: extended, Routing: names.Option(n.routing(repo.config)),
 		Host: guardHTTP(n.peers.hostOption(repo.config.Swarm.ResourceMgr.Allowlist), extended.retrieval.guard), ShutdownTimeout: n.config.ShutdownTimeout,

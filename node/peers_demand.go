@@ -44,6 +44,13 @@ func (d *demand) add(ids []peer.ID) (tried []<-chan struct{}) {
 	return tried
 }
 
+// has reports whether a node has been needed since current last forgot it.
+func (d *demand) has(id peer.ID) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.needs[id] != nil
+}
+
 // current forgets the nodes that were not needed within timeout and returns the others.
 func (d *demand) current(timeout time.Duration) map[peer.ID]*need {
 	d.mu.Lock()
@@ -63,6 +70,9 @@ func (d *demand) markTried(id peer.ID) {
 		}
 	}
 }
+
+// asksDirectly reports whether fetches and reads ask all members without bitswap.
+func (p *peerManager) asksDirectly() bool { return p.config.Lend != nil && p.config.Elsewhere != nil }
 
 // hasDistant reports whether some members are not neighbours.
 func (p *peerManager) hasDistant() bool {

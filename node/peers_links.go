@@ -166,10 +166,9 @@ func (l *memberLinks) closeIdle() {
 }
 
 // noteWants remembers the blocks that bitswap is looking for. It reports whether there are any, and
-// members that nobody may be asking. With Lend and Elsewhere, fetches and reads ask all members directly.
+// members that nobody may be asking.
 func (l *memberLinks) noteWants() bool {
-	direct := l.peers.config.Lend != nil && l.peers.config.Elsewhere != nil
-	if l.wants = nil; direct || len(l.members) == len(l.neighbours) {
+	if l.wants = nil; l.peers.asksDirectly() || len(l.members) == len(l.neighbours) {
 		return false
 	}
 	for _, c := range l.open.bitswap.GetWantlist() {
