@@ -311,6 +311,10 @@ func (c Config) withDetachableCallbacks() (out Config, release func()) {
 			return config != nil && config.Cluster.PacksSmallBlocks()
 		}
 	}
+	c.Cluster.Down = func(node peer.ID) bool {
+		config := target.Load()
+		return config != nil && config.Cluster.Down != nil && config.Cluster.Down(node)
+	}
 	c.Turn = func(ctx context.Context, urgent bool) func() {
 		if config := target.Load(); config != nil {
 			return config.Turn(ctx, urgent)

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -24,6 +25,7 @@ type manyMembers struct {
 	infos    []peer.AddrInfo
 	has      map[peer.ID][]blocks.Block
 	broken   peer.ID // its requests fail
+	down     peer.ID
 	requests atomic.Int64
 }
 
@@ -53,6 +55,7 @@ func (m *manyMembers) lend(_ context.Context, of peer.ID, wanted []cid.Cid) iter
 func (m *manyMembers) join(t *testing.T, stallTimeout time.Duration) *Node {
 	c := testConfig(t)
 	c.Lend, c.Elsewhere, c.StallTimeout, c.StallLimit = m.lend, readingFrom(start(t, testConfig(t))), stallTimeout, 2
+	c.Cluster.Down = func(node peer.ID) bool { return node == m.down }
 	n := start(t, c)
 	n.Peer(m.infos)
 	return n
@@ -122,6 +125,26 @@ func TestUnansweringMemberIsConnected(t *testing.T) {
 		}
 	}
 	if needed := n.peers.demand.current(time.Hour); len(needed) != 1 || needed[m.broken] == nil {
+		t.Errorf("the node connects to %d members", len(needed))
+	}
+}
+
+// An external node still serves blocks while its peer is down.
+func TestNodeOfADownPeerIsConnected(t *testing.T) {
+	t.Parallel()
+	m := newManyMembers(39)
+	m.down = m.infos[20].ID
+	n := m.join(t, time.Minute)
+	ctx, cancel := context.WithCancel(testContext(t))
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	defer cancel()
+	absent := rawBlock(t, []byte("absent")).Cid()
+	reading.Go(func() { _, _ = n.ops.current().bitswap.GetBlock(ctx, absent) })
+	for ctx.Err() == nil && len(n.peers.demand.current(time.Hour)) == 0 {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if needed := n.peers.demand.current(time.Hour); len(needed) != 1 || needed[m.down] == nil {
 		t.Errorf("the node connects to %d members", len(needed))
 	}
 }

@@ -196,7 +196,7 @@ func (p *peerManager) run(ctx context.Context, o *openNode) {
 			}
 		case <-recheck:
 			if links.wantsRemain() {
-				p.demand.add(p.memberIDs())
+				p.demand.add(p.leftToBitswap())
 			}
 		case <-ctx.Done():
 			return

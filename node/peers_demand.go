@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -73,6 +74,11 @@ func (d *demand) markTried(id peer.ID) {
 
 // asksDirectly reports whether fetches and reads ask all members without bitswap.
 func (p *peerManager) asksDirectly() bool { return p.config.Lend != nil && p.config.Elsewhere != nil }
+
+// leftToBitswap returns the members that fetches and reads cannot ask directly.
+func (p *peerManager) leftToBitswap() []peer.ID {
+	return slices.DeleteFunc(slices.Clone(p.memberIDs()), func(id peer.ID) bool { return p.asksDirectly() && !p.config.Cluster.Down(id) })
+}
 
 // hasDistant reports whether some members are not neighbours.
 func (p *peerManager) hasDistant() bool {

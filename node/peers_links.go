@@ -168,7 +168,7 @@ func (l *memberLinks) closeIdle() {
 // noteWants remembers the blocks that bitswap is looking for. It reports whether there are any, and
 // members that nobody may be asking.
 func (l *memberLinks) noteWants() bool {
-	if l.wants = nil; l.peers.asksDirectly() || len(l.members) == len(l.neighbours) {
+	if l.wants = nil; len(l.members) == len(l.neighbours) || len(l.peers.leftToBitswap()) == 0 {
 		return false
 	}
 	for _, c := range l.open.bitswap.GetWantlist() {

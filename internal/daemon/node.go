@@ -81,7 +81,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		Lend: func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 			return sources().FromNode(ctx, node, wanted)
 		},
-		Cluster:            d.nodeCluster(),
+		Cluster:            d.nodeCluster(sources),
 		Nearby:             func() []peer.ID { return sources().NearbyNodes() },
 		Elsewhere:          func() contract.Reading { return readSessions(sources())() },
 		Relay:              d.shardIndex,
@@ -115,12 +115,13 @@ func (d *Daemon) logPublic() {
 	}
 }
 
-func (d *Daemon) nodeCluster() nodeseam.Cluster {
+func (d *Daemon) nodeCluster(sources func() blocktransfer.Peers) nodeseam.Cluster {
 	network := d.opts.Config.IPFSNetwork
 	return nodeseam.Cluster{
 		Allocated:        d.gc.Allocated,
 		Announce:         d.opts.Config.ClusterAnnounce,
 		Health:           d.health.Peers,
+		Down:             func(node peer.ID) bool { return sources().ByNode(node) == "" },
 		Gateways:         sourceGatewaysOf(d.opts.Config),
 		HTTPNetworks:     network.HTTPRanges(),
 		Swarm:            nodeseam.Swarm{AppendAnnounce: network.AppendAnnounce, FilterPrivate: network.FilterPrivate, NoPortMapping: !network.PortMapping},

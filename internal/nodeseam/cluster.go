@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/netip"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
@@ -22,6 +24,8 @@ type Cluster struct {
 	Swarm    Swarm
 	// Health says which members to avoid, and is told of failed requests to them.
 	Health *sickness.Table
+	// Down reports whether the peer of a member's node is down, so that only bitswap can reach that node.
+	Down func(node peer.ID) bool
 	// Gateways are the sources of the blocks that no peer has.
 	Gateways sourcegateway.List
 	// HTTPNetworks are the private networks to which a provider record or an origin may make the node send HTTP.
