@@ -148,7 +148,7 @@ func (f *fetch) complete(ctx context.Context) error {
 	if err == nil {
 		err = cmp.Or(f.walk.Err(), f.checkMaxSize())
 	} else if ctx.Err() != nil {
-		err = f.unlessDenied(f.providers.Explain(withCause(ctx, err)))
+		err = f.unlessDenied(f.providers.Explain(withCause(ctx, err), f.node.peers.sourceHint(f.open, f.holders)))
 	}
 	if err == nil && f.capacity.estimating() {
 		err = f.checkEstimate()
@@ -297,9 +297,10 @@ func (f *fetch) run(ctx context.Context) error {
 		}
 		f.open.bitswapPeers.restore(slices.Concat(idsOf(f.holders), f.node.peers.memberIDs(), f.providers.Reached()))
 		if stalls >= f.node.config.StallLimit {
-			return f.unlessDenied(f.providers.Explain(api.Errorf(api.CodeUnavailable, "no connected peer sent block %s within %s%s",
+			err := api.Errorf(api.CodeUnavailable, "no connected peer sent block %s within %s%s",
 				f.missing[0], time.Duration(stalls)*f.node.config.StallTimeout,
-				f.node.peers.unadmittedHint(f.holders)).Because(api.ReasonOfSilence(after))))
+				f.node.peers.unadmittedHint(f.holders)).Because(api.ReasonOfSilence(after))
+			return f.unlessDenied(f.providers.Explain(err, f.node.peers.sourceHint(f.open, f.holders)))
 		}
 		f.node.logger.Debug("fetch stalled; retrying", "cid", f.root, "missing", len(f.missing), "stalls", stalls)
 		f.node.peers.connect(ctx, f.open, f.holders)

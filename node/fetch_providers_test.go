@@ -154,8 +154,8 @@ func TestFetchSaysWhatItsLookupFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, found := range map[string][]peer.AddrInfo{
-		"no provider found":                nil,
-		"found 1 provider, none reachable": {*gone},
+		"no provider found; this peer has no connection to the public network": nil,
+		"found 1 provider, none reachable":                                     {*gone},
 		"found 2 providers and connected to 1, which lacks or withholds block": {*gone, info(partial)},
 	} {
 		t.Run(want, func(t *testing.T) {
@@ -187,7 +187,8 @@ func TestNoHTTPToPrivateAddresses(t *testing.T) {
 	c := routedBy(t, &rootRouter{root: root, providers: named})
 	c.HTTPRetrieval, c.StallTimeout, c.StallLimit = true, 2*time.Second, 1
 	err = start(t, c).Fetch(testContext(t), dataPin(root), named, nil, nil)
-	if requests.Load() > 0 || err == nil || !strings.Contains(err.Error(), "ipfs.http_private_networks") {
+	if requests.Load() > 0 || err == nil || !strings.Contains(err.Error(), "none reachable: an HTTP address is private") ||
+		!strings.Contains(err.Error(), "an origin was not dialled") {
 		t.Errorf("%d requests; %v", requests.Load(), err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/node/internal/httpguard"
 )
 
 const (
@@ -84,6 +85,20 @@ func (p *peerManager) startOriginDial(ctx context.Context, o *openNode, origin p
 			p.logger.Debug("could not connect to an origin", "peer", origin.ID, "error", err)
 		}
 	})
+}
+
+// sourceHint returns an error suffix that says why a public node cannot have tried all sources, or "".
+func (p *peerManager) sourceHint(o *openNode, holders []peer.AddrInfo) (hint string) {
+	if !p.config.Public {
+		return ""
+	}
+	if !slices.ContainsFunc(o.core.PeerHost.Network().Peers(), func(id peer.ID) bool { return !p.isMember(id) }) {
+		hint = "; this peer has no connection to the public network (see 'cluster-ctl health check')"
+	}
+	if slices.ContainsFunc(holders, p.httpGuard().Refuses) {
+		hint += "; an origin was not dialled: " + httpguard.ErrPrivate.Error()
+	}
+	return hint
 }
 
 func (p *peerManager) isDialing(origin peer.AddrInfo) bool {

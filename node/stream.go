@@ -64,7 +64,7 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 			defer done()
 			read(call, wanted)(func(b blocks.Block, err error) bool {
 				if err != nil {
-					err = sourcegateway.Explain(search.Explain(err), outside.Problems())
+					err = sourcegateway.Explain(search.Explain(err, n.peers.sourceHint(o, holders)), outside.Problems())
 				}
 				return yield(b, err)
 			})

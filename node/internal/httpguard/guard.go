@@ -84,6 +84,14 @@ func (g gater) InterceptAddrDial(id peer.ID, at multiaddr.Multiaddr) bool {
 	return (!beginsWithHTTP(at) || g.guard.allowsDial(id, at)) && g.ConnectionGater.InterceptAddrDial(id, at)
 }
 
+// Refuses reports whether a node has addresses, and the gater refuses all of them. It resolves none of their names.
+func (g Guard) Refuses(node peer.AddrInfo) bool {
+	return len(node.Addrs) > 0 && !slices.ContainsFunc(node.Addrs, func(at multiaddr.Multiaddr) bool {
+		_, notIP := manet.ToIP(at)
+		return notIP != nil || !beginsWithHTTP(at) || g.allowsDial(node.ID, at)
+	})
+}
+
 func (g Guard) allowsDial(id peer.ID, at multiaddr.Multiaddr) bool {
 	if len(at) < 2 {
 		return false

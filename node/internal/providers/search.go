@@ -259,8 +259,9 @@ func (s *Search) Reached() []peer.ID {
 	return slices.Clone(s.reached)
 }
 
-// Explain adds the state of the search to the error of a fetch that has ended without its blocks.
-func (s *Search) Explain(err error) error {
+// Explain adds the state of the search to the error of a fetch that has ended without its blocks. hint follows
+// the finding, if there is one.
+func (s *Search) Explain(err error, hint string) error {
 	if s == nil {
 		return err
 	}
@@ -269,7 +270,7 @@ func (s *Search) Explain(err error) error {
 	s.mu.Unlock()
 	state := trackerseam.Lookup{Queued: block.Defined() && !began}
 	if block.Defined() && began {
-		state.Finding = latest.finding(block)
+		state.Finding = latest.finding(block) + hint
 	}
 	return state.Explain(err)
 }

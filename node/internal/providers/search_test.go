@@ -103,7 +103,7 @@ func lookFor(t *testing.T, f *Finder, pin api.Pin) *Search {
 }
 
 func stateOf(s *Search) trackerseam.Lookup {
-	return trackerseam.LookupOf(s.Explain(errors.New("stalled")))
+	return trackerseam.LookupOf(s.Explain(errors.New("stalled"), ""))
 }
 
 func TestSessionFindsProvidersOfRootAndBlock(t *testing.T) {
