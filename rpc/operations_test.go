@@ -22,6 +22,8 @@ func (leading) Leads() error                                { return nil }
 func (leading) AllowsVersion(context.Context, uint32) error { return nil }
 func (leading) Applied() uint64                             { return 7 }
 
+func (leading) Certain(_ context.Context, refusal error) error { return refusal }
+
 func TestOperate(t *testing.T) {
 	from, to := newHost(t), newHost(t)
 	from.Peerstore().AddAddrs(to.ID(), to.Addrs(), time.Hour)

@@ -105,6 +105,9 @@ func (b Bound[In, Out]) execute(ctx context.Context, r *Registry, h Header, in I
 		return out, 0, err
 	}
 	out, err = b.handle(context.WithValue(api.WithCaller(ctx, h.By), requestIDKey{}, h.RequestID), in)
+	if err != nil && !b.op.AnyPeer {
+		err = r.consensus.Certain(ctx, err) // a deposed leader lacks what its successor has stored
+	}
 	return out, r.consensus.Applied(), err
 }
 

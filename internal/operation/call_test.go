@@ -21,6 +21,7 @@ type testPeer struct {
 	version          uint32
 	applied, written uint64
 	seen             []Header
+	deposed          bool // the others have elected a new leader, which it does not know yet
 }
 
 func (p *testPeer) Ask(ctx context.Context, here func(context.Context) error, there func(context.Context, peer.ID) error, _ ...api.Code) error {
@@ -36,6 +37,13 @@ func (p *testPeer) Leads() error {
 		return api.ErrNoLeader
 	}
 	return nil
+}
+
+func (p *testPeer) Certain(_ context.Context, refusal error) error {
+	if p.deposed {
+		return api.ErrNoLeader
+	}
+	return refusal
 }
 
 func (p *testPeer) AllowsVersion(_ context.Context, version uint32) error {
@@ -167,6 +175,23 @@ func TestReadBackFailsOnlyOnALaggingPeer(t *testing.T) {
 		p.registry.consensus = p
 		if _, err := op.Call(caller.Self(t.Context()), p.registry, true); err != nil {
 			t.Errorf("caught up, ReadBack=%v: %v", op.ReadBack, err)
+		}
+	}
+}
+
+// A leader that is cut off lacks what its successor has stored, so its "not found" must not reach the client.
+func TestDeposedLeaderDoesNotRefuse(t *testing.T) {
+	for _, c := range []struct {
+		deposed, anyPeer bool
+		want             error
+	}{{false, false, api.ErrNotFound}, {true, false, api.ErrNoLeader}, {true, true, api.ErrNotFound}} {
+		op, leader := touch, newPeer(nil)
+		op.AnyPeer, leader.deposed = c.anyPeer, c.deposed
+		leader.registry.Register(op.Bind(func(context.Context, bool) (string, error) { return "", api.ErrNotFound }))
+		_, called := op.Call(caller.Self(t.Context()), leader.registry, true)
+		_, served := newPeer(leader).Operate(t.Context(), "leader", Header{Name: op.Name, By: tenant}, true, new(string))
+		if !errors.Is(called, c.want) || !errors.Is(served, c.want) {
+			t.Errorf("deposed=%v, AnyPeer=%v: %s; forwarded: %s", c.deposed, c.anyPeer, api.CodeOf(called), api.CodeOf(served))
 		}
 	}
 }

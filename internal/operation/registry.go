@@ -18,6 +18,7 @@ type Consensus interface {
 	// Ask calls here if this peer leads and there otherwise, and retries while the leader changes.
 	Ask(ctx context.Context, here func(context.Context) error, there func(context.Context, peer.ID) error, certain ...api.Code) error
 	Leads() error
+	Certain(ctx context.Context, refusal error) error
 	AllowsVersion(ctx context.Context, version uint32) error
 	Applied() uint64
 	SawWrite(index uint64)
