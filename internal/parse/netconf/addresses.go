@@ -17,6 +17,12 @@ func CheckAppended(text string) error {
 		return errors.New("not a multiaddr such as /ip4/203.0.113.1 or /dns4/peer1.example/tcp/4001")
 	case manet.IsIPUnspecified(addr):
 		return errors.New("nobody can dial this address; use the one at which others reach this machine")
+	case len(addr) > 1 && (addr[1].Code() == multiaddr.P_TCP || addr[1].Code() == multiaddr.P_UDP) && addr[1].Value() == "0":
+		return errors.New("nobody can dial port 0; use the port at which others reach this node, or give only the host")
+	case addr[len(addr)-1].Code() == multiaddr.P_P2P:
+		return errors.New("the node adds its own peer ID; remove /p2p/ID from the end")
+	case addr[len(addr)-1].Code() == multiaddr.P_UDP:
+		return errors.New("nobody can dial a UDP port without a transport; add /quic-v1, or give only the host")
 	}
 	return nil
 }
