@@ -26,6 +26,7 @@ type Status struct {
 	Overrides map[string]Override `json:"overrides,omitempty"`
 	Passwords map[string]uint16   `json:"passwords,omitempty"` // see Checksums
 	Hashed    []string            `json:"hashed,omitempty"`    // the users of Passwords that have a bcrypt hash
+	Defaults  map[string][]string `json:"defaults,omitempty"`  // the outside nodes and services that it uses unless the cluster names others
 }
 
 // Override is a peer's own value of a cluster-wide setting.

@@ -22,7 +22,8 @@ type Combined struct {
 	stored    Stored
 	lines     map[string]config.Line
 	overrides map[string]drift.Override
-	conflicts map[string]error // why a value of the cluster is left out
+	conflicts map[string]error    // why a value of the cluster is left out
+	defaults  map[string][]string // see drift.Status
 }
 
 // Combine adds the cluster's values to a peer's valid settings. sources says where those came from, and may be
@@ -30,6 +31,12 @@ type Combined struct {
 func Combine(own config.Config, sources map[string]string, stored Stored) *Combined {
 	c := &Combined{Config: own, stored: stored, lines: linesOf(own), overrides: map[string]drift.Override{}, conflicts: map[string]error{}}
 	reasons := ownKeys(own, sources)
+	c.defaults = map[string][]string{}
+	for _, r := range rowsFor(own) {
+		if r.public && reasons[r.key] == "" {
+			c.defaults[r.key] = c.List(r.key)
+		}
+	}
 	wanted := slices.DeleteFunc(rowsFor(own), func(r row) bool { return stored.values[r.key] == "" || reasons[r.key] != "" })
 	for _, r := range wanted {
 		next := c.Config
@@ -125,7 +132,7 @@ func (c *Combined) Report(self peer.ID, clusterID string) map[string]string {
 	for key := range c.stored.values { // the peer itself compares these, so a change in progress raises no alert
 		delete(values, key)
 	}
-	status := drift.Status{Peer: self.String(), Revision: c.Revision(), Overrides: c.overrides}
+	status := drift.Status{Peer: self.String(), Revision: c.Revision(), Overrides: c.overrides, Defaults: c.defaults}
 	if _, compared := values[UsersKey]; compared {
 		status.Passwords = drift.Checksums(c.Config.Users, clusterID)
 		status.Hashed = slices.DeleteFunc(slices.Sorted(maps.Keys(c.Config.Users)), func(user string) bool { return !isHash(c.Config.Users[user]) })

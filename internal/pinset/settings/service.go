@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/drift"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
@@ -203,6 +204,9 @@ func (s Service) describe(ctx context.Context, entry records.Entry[Values], wait
 	slices.Sort(out.Pending)
 	for _, key := range keysOf(entry.Namespace) {
 		setting := api.Setting{Key: key, Value: shown(parsed.lines[key]), Set: entry.Value[key] != ""}
+		if !setting.Set && isPublic(key) {
+			setting.Value = s.defaultInUse(key, statuses)
+		}
 		for _, status := range statuses {
 			if o, own := status.Overrides[key]; own && entry.Namespace == records.ClusterWide {
 				setting.Overrides = append(setting.Overrides, api.SettingOverride{PeerName: status.Name, Value: o.Value, Reason: o.Reason})
@@ -212,6 +216,16 @@ func (s Service) describe(ctx context.Context, entry records.Entry[Values], wait
 		out.Settings = append(out.Settings, setting)
 	}
 	return out, nil
+}
+
+// defaultInUse returns the outside nodes or services that any peer uses by default. They depend on the peer's
+// other settings, such as ipfs.public and ipfs.kubo_defaults.
+func (s Service) defaultInUse(key string, statuses map[string]drift.Status) string {
+	items := slices.Clone(s.Preview(Stored{}).defaults[key]) // this peer may not have reported yet
+	for _, status := range statuses {
+		items = append(items, status.Defaults[key]...)
+	}
+	return shown(config.Line{Key: key, Value: items})
 }
 
 func (s Service) awaitStatuses(ctx context.Context, revision uint64, wait time.Duration) map[string]drift.Status {

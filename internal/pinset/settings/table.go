@@ -98,7 +98,10 @@ func shown(line config.Line) string {
 		items = slices.Collect(maps.Keys(value))
 	case []string:
 		for _, item := range value {
-			items = append(items, syntax.RedactURL(item))
+			if line.Key != "ipfs.delegated_routers" { // a valid router's URL cannot contain a secret
+				item = syntax.RedactURL(item)
+			}
+			items = append(items, item)
 		}
 	default:
 		return fmt.Sprint(value)
