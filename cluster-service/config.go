@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -44,12 +43,31 @@ func (p program) showSettings(c *cli.Context) error {
 	if c.String("enc") == "json" {
 		return p.printResult(c, settings.Lines, "")
 	}
-	table := tabwriter.NewWriter(p.out, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(table, "SETTING\tVALUE\tSOURCE\tVARIABLE")
+	rows := [][4]string{{"SETTING", "VALUE", "SOURCE", "VARIABLE"}}
 	for _, line := range settings.Lines {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", line.Key, formatSetting(line.Value), line.Source, config.Variable(line.Key))
+		rows = append(rows, [4]string{line.Key, formatSetting(line.Value), line.Source, config.Variable(line.Key)})
 	}
-	return table.Flush()
+	_, err = fmt.Fprint(p.out, alignRows(rows))
+	return err
+}
+
+// maxAligned is the length of the longest cell that widens its column. A longer one shifts only the rest of its row.
+const maxAligned = 60
+
+func alignRows(rows [][4]string) string {
+	var widths [4]int
+	for _, row := range rows {
+		for i, cell := range row {
+			if len(cell) <= maxAligned {
+				widths[i] = max(widths[i], len(cell))
+			}
+		}
+	}
+	var out strings.Builder
+	for _, row := range rows {
+		fmt.Fprintf(&out, "%-*s  %-*s  %-*s  %s\n", widths[0], row[0], widths[1], row[1], widths[2], row[2], row[3])
+	}
+	return out.String()
 }
 
 // settingsToShow returns the settings of the running peer, or else those of this shell.

@@ -38,10 +38,13 @@ func initCommand(p program) *cli.Command {
 			if err := p.printMigration(c, migrated); err != nil {
 				return err
 			}
-			if settings, err := p.settings(c); err == nil { // invalid settings are not reported here; the daemon reports them when it starts
+			settings, err := p.settings(c)
+			if err != nil { // the peer exists now, and only the daemon needs valid settings
+				fmt.Fprintln(p.err, "warning: correct this before starting the peer:", err)
+			} else {
 				p.warnSmallDisks(c, settings.Config)
-				p.notePublic(settings.Config)
 			}
+			p.notePublic(settings.Config)
 			fmt.Fprintf(p.out, "peer %s\nin   %s\n\nStart it with: cluster-service daemon%s\n", founded.Identity.ID, founded.Dir, dirHint(c))
 			return nil
 		},

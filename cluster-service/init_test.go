@@ -76,6 +76,35 @@ func TestInitSaysPublic(t *testing.T) {
 	}
 }
 
+func TestInitWarnsOfInvalidSetting(t *testing.T) {
+	for name, value := range map[string]string{"CLUSTER_IPFS_PORT_MAPPING": "off", "CLUSTER_IPFS_PUBLIC": "no", "CLUSTER_IPFS_APPEND_ANNOUNCE": "nowhere"} {
+		var out, notes strings.Builder
+		p := program{streams{out: &out, err: &notes}, environment{lookup: func(asked string) (string, bool) { return value, asked == name }}}
+		if err := p.run(t.Context(), []string{"cluster-service", "init", "--dir", t.TempDir()}); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range []string{"warning: correct this before starting the peer", `"` + value + `"`, "this peer is public", "cid.contact"} {
+			if !strings.Contains(notes.String(), want) {
+				t.Errorf("%s: init does not say %q:\n%s", name, want, &notes)
+			}
+		}
+	}
+}
+
+func TestLongValueWidensOnlyItsRow(t *testing.T) {
+	dir := t.TempDir()
+	mustRun(t, "init", "--dir", dir)
+	out, swarm := mustRun(t, "config", "show", "--dir", dir, "--local"), shownSettings(t, dir)["ipfs.swarm"]
+	if !strings.Contains(strings.Join(strings.Fields(out), " "), " ipfs.swarm "+swarm+" default CLUSTER_IPFS_SWARM ") {
+		t.Errorf("the row of ipfs.swarm is incomplete:\n%s", out)
+	}
+	for line := range strings.Lines(out) {
+		if strings.HasPrefix(line, "ipfs.public ") && len(line) > 160 {
+			t.Errorf("a row has %d columns: %s", len(line), line)
+		}
+	}
+}
+
 func TestJoinSaysWhoseRoutersApply(t *testing.T) {
 	for own, flags := range map[bool]map[string]string{false: nil, true: {"ipfs.delegated_routers": "https://router.example"}} {
 		joined, err := config.Load("", func(string) (string, bool) { return "", false }, flags)

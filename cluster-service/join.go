@@ -80,9 +80,8 @@ func (p program) join(c *cli.Context, token join.Token) error {
 	joined, notes, err := p.settingsAfterJoin(c, settings.Config)
 	if err != nil {
 		notes = append(notes, "correct this before starting the peer: "+err.Error())
-	} else {
-		p.noteJoinedPublic(joined)
 	}
+	p.noteJoinedPublic(joined)
 	for _, text := range notes {
 		fmt.Fprintln(p.err, "note:", text)
 	}

@@ -42,7 +42,7 @@ func outsidePorts(listen []string) (ports []string) {
 
 func hostsOf(urls []string) (hosts []string) {
 	for _, text := range urls {
-		if at, err := url.Parse(text); err == nil && !slices.Contains(hosts, at.Host) {
+		if at, err := url.Parse(text); err == nil && at.Host != "" && !slices.Contains(hosts, at.Host) {
 			hosts = append(hosts, at.Host)
 		}
 	}

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 
@@ -18,8 +19,8 @@ const restrictedText = "This data directory is from a version without the settin
 // LoadSettings loads the settings of the peer in dir, with the defaults of that directory.
 func LoadSettings(dir string, environment func(string) (string, bool), flags map[string]string) (config.Effective, error) {
 	settings, err := config.Load(filepath.Join(dir, ConfigFile), environment, flags)
-	if err != nil {
-		return settings, err
+	if err != nil { // the caller may still describe the peer
+		return settings, cmp.Or(err, applyKuboDefaults(dir, &settings))
 	}
 	marker := filepath.Join(dir, restrictedFile)
 	marked, err := exists(marker)
@@ -35,10 +36,7 @@ func LoadSettings(dir string, environment func(string) (string, bool), flags map
 	if err == nil {
 		err = settings.Inherit(inherited, filepath.Join(dir, inheritedFile))
 	}
-	if err == nil {
-		err = applyKuboDefaults(dir, &settings)
-	}
-	return settings, err
+	return settings, cmp.Or(err, applyKuboDefaults(dir, &settings))
 }
 
 // predatesGatewayAuth reports whether no version with ipfs.gateway_auth has created or run the
