@@ -188,8 +188,8 @@ func TestDocumentedMetricsExist(t *testing.T) {
 	v.until(t, `holdfast_rpc_client_requests_in_flight`, 0)
 	values, types := v.scrape(t)
 	for _, f := range v.daemon.metrics.Families() {
-		if strings.HasPrefix(f.Name, "holdfast_node_announce") && types[f.Name] == "" {
-			continue // a private peer announces nothing
+		if (strings.HasPrefix(f.Name, "holdfast_node_announce") || f.Name == "holdfast_node_reachability") && types[f.Name] == "" {
+			continue // a private peer announces nothing, and is not on the public network
 		}
 		if (strings.HasPrefix(f.Name, "holdfast_backup_") || strings.HasPrefix(f.Name, "holdfast_disk_")) && types[f.Name] == "" {
 			continue // this peer has no backup schedule, and its node no disk
