@@ -12,7 +12,9 @@ import (
 
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	cmdshttp "github.com/ipfs/go-ipfs-cmds/http"
+	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/commands"
+	"github.com/ipfs/kubo/repo"
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 
@@ -222,7 +224,8 @@ func TestNothingElseReachesKubo(t *testing.T) {
 		t.Fatal(err)
 	}
 	var reached []*http.Request
-	n.ops.open = &openNode{store: &blockrepo.Store{}, space: blockrepo.NewSpace("", 0, 0, nil, nil), rpc: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	kubo := &core.IpfsNode{Repo: &repo.Mock{}}
+	n.ops.open = &openNode{core: kubo, store: &blockrepo.Store{}, space: blockrepo.NewSpace("", 0, 0, nil, nil), rpc: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		reached = append(reached, r)
 		w.WriteHeader(http.StatusNotImplemented) // a success would sync the repository, and there is none
 	})}
