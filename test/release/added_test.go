@@ -35,7 +35,8 @@ func TestAddedNames(t *testing.T) {
 // configurations are the names of the released structs that may gain one field of an internal type.
 var configurations = []string{"Config", "Deps", "Options", "Budget"}
 
-// wiringFields returns the first new field of an internal type in each configuration.
+// wiringFields returns the first new field of an internal type in each configuration, and the same field
+// under the names of the package's structs that embed that configuration.
 func wiringFields(packages map[string]*types.Package, before map[string]bool) (names []string) {
 	for importPath, p := range packages {
 		for _, name := range configurations {
@@ -48,13 +49,22 @@ func wiringFields(packages map[string]*types.Package, before map[string]bool) (n
 				field := fields.Field(i)
 				full, of := strings.TrimPrefix(importPath, module+"/")+"."+name+"."+field.Name(), strings.TrimPrefix(field.Type().String(), "*")
 				if field.Exported() && !before[full] && strings.HasPrefix(of, module) && strings.Contains(of, "/internal/") {
-					names = append(names, full)
+					for _, owner := range p.Scope().Names() {
+						if owner == name || embeds(p.Scope().Lookup(owner).Type(), object.Type()) {
+							names = append(names, strings.TrimPrefix(importPath, module+"/")+"."+owner+"."+field.Name())
+						}
+					}
 					break
 				}
 			}
 		}
 	}
 	return names
+}
+
+func embeds(outer, inner types.Type) bool {
+	fields, isStruct := outer.Underlying().(*types.Struct)
+	return isStruct && slices.ContainsFunc(slices.Collect(fields.Fields()), func(f *types.Var) bool { return f.Embedded() && f.Type() == inner })
 }
 
 func TestWiringFields(t *testing.T) {
@@ -67,8 +77,10 @@ func TestWiringFields(t *testing.T) {
 	for _, name := range []string{"Config", "Result"} {
 		p.Scope().Insert(types.NewTypeName(0, p, name, types.NewStruct(fields, nil)))
 	}
+	config := types.NewField(0, p, "Config", p.Scope().Lookup("Config").Type(), true)
+	p.Scope().Insert(types.NewTypeName(0, p, "Effective", types.NewStruct([]*types.Var{config}, nil)))
 	got := wiringFields(map[string]*types.Package{p.Path(): p}, map[string]bool{"state.Config.Released": true})
-	if !slices.Equal(got, []string{"state.Config.First"}) {
+	if !slices.Equal(got, []string{"state.Config.First", "state.Effective.First"}) {
 		t.Errorf("got %q", got)
 	}
 }
