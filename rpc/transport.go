@@ -42,6 +42,7 @@ func Serve(h host.Host, services Services, roleOf func(peer.ID) Role) (Transport
 	if services.Events.Serves != nil && services.Events.Served != nil {
 		options = append(options, rpc.WithServerStatsHandler(statsHandler{services.Events}))
 	}
+	newJoinServer(services).register(h) // first, because callJoiner takes a peer with only gorpc for the first release
 	server := rpc.NewServer(guarded, protocol.ID(api.RPCProtocol), options...)
 	for name, object := range services.objects(roleOf) {
 		if name == serviceJoiner || name == serviceReads {
@@ -51,7 +52,6 @@ func Serve(h host.Host, services Services, roleOf func(peer.ID) Role) (Transport
 			return nil, fmt.Errorf("register rpc service %s: %w", name, err)
 		}
 	}
-	newJoinServer(services).register(h)
 	(&blockServer{host: guarded, roleOf: roleOf, node: &nodeService{handler: services.Node}, events: services.Events}).register()
 	h.SetStreamHandler(api.ReadsProtocol, readsServer{service: &readsService{handler: services.Reads}, roleOf: roleOf, events: services.Events}.serve)
 	return NewTransport(h), nil
