@@ -34,6 +34,9 @@ func (c *Cluster) newDecodedDAG(code api.Erasure) decodedDAG {
 	return decodedDAG{c.newMovedDAG().store(api.PinOptions{Erasure: code, ShardSize: 256 << 10})}
 }
 
+// blockLimit is less than the time after which a silent peer counts as down, so no read may wait for that.
+const blockLimit = 7 * time.Second
+
 // readOn reads each block that a peer lacks in one session, the root first, and returns the errors.
 func (d decodedDAG) readOn(p *Peer, limit time.Duration) map[cid.Cid]error {
 	d.t.Helper()
@@ -43,12 +46,16 @@ func (d decodedDAG) readOn(p *Peer, limit time.Duration) map[cid.Cid]error {
 			continue
 		}
 		failed[want.Cid()] = errors.New("no answer, or wrong bytes")
+		asked := time.Now()
 		for got, err := range session(d.t.Context(), []cid.Cid{want.Cid()}) {
 			if err != nil {
 				failed[want.Cid()] = err
 			} else if bytes.Equal(got.RawData(), want.RawData()) {
 				delete(failed, want.Cid())
 			}
+		}
+		if took := time.Since(asked); took > blockLimit && failed[want.Cid()] == nil {
+			d.t.Errorf("a block took %s on %s", took, p.Name)
 		}
 	}
 	if took := time.Since(began); took > limit {
@@ -69,7 +76,7 @@ func (d decodedDAG) holdersOfAStripe() (_ *api.Stripe, holders []*Peer) {
 	return largest, holders
 }
 
-// The reads begin before the two peers are known to be down.
+// The reads begin before the two peers are known to be down. Until then, each search for a block may wait for both.
 func TestDecodingWithoutEachPair(t *testing.T) {
 	slow.Test(t)
 	simulate(t, Options{Peers: 7, Configure: keepDegraded}, func(c *Cluster) {
@@ -84,7 +91,7 @@ func TestDecodingWithoutEachPair(t *testing.T) {
 						continue
 					}
 					reads.Go(func() {
-						if failed := d.readOn(p, 9*time.Second); len(failed) > 0 {
+						if failed := d.readOn(p, 15*time.Second); len(failed) > 0 {
 							t.Errorf("on %s without %s and %s: %v", p.Name, first.Name, second.Name, failed)
 						}
 					})
