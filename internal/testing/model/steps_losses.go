@@ -74,7 +74,8 @@ func (r *run) keepsQuorum(victims []Peer) bool {
 			if voters++; !slices.ContainsFunc(r.live, isMember) {
 				return false // the leader may be replacing it
 			}
-			if !slices.ContainsFunc(slices.Concat(victims, r.draining), isMember) { // a draining peer gives up its vote
+			// A draining peer gives up its vote, and a sick one may lose it at any moment.
+			if member.Sick == nil && !slices.ContainsFunc(slices.Concat(victims, r.draining), isMember) {
 				left++
 			}
 		}
