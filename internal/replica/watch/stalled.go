@@ -21,6 +21,8 @@ const (
 	// holder whose pins may have resumed unnoticed.
 	listRate    = 128
 	catchUpRate = 2048
+	// listBurst is how many statuses may be listed ahead of listRate. Each holder has an equal part, of at most a page.
+	listBurst = 4 * listPage
 	// staleAfter is how long a holder's last pass is trusted once that is possible.
 	staleAfter = 15 * time.Second
 )
@@ -163,7 +165,7 @@ func (s *stallSurvey) examine(id peer.ID, l *listing, view *api.PeerView, settle
 		l.resumed = append(l.resumed, resumed...)
 		s.publish(Stalled{Holder: id, Resumed: resumed, Stale: stale})
 	}
-	if l.busy || l.debt >= listPage {
+	if l.busy || l.debt >= min(listPage, listBurst/float64(len(s.holders))) {
 		return false
 	}
 	if l.after.Defined() {

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
@@ -288,6 +291,26 @@ func TestStalledPinsAreListedWhenReportsChange(t *testing.T) {
 		defer w.locked()()
 		if listed > 100*listRate+2*listPage || last != 3*listPage+2 || !slices.Contains(resumed, stuck[0]) {
 			t.Errorf("%d statuses were listed, the last pass had %d, and %v resumed", listed, last, resumed)
+		}
+	})
+}
+
+func TestManyHoldersShareTheBurstOfListings(t *testing.T) {
+	inWorld(t, func(w *world) {
+		const stalled, seconds = 200, 40
+		for i := range 37 {
+			w.others = append(w.others, peer.ID(strconv.Itoa(i)))
+		}
+		w.accept(stalled, in(never), w.Members()...)
+		w.stalls = &api.Stalls{}
+		defer w.OnStalled(func(Stalled) {})()
+		for i := range uint64(seconds) {
+			w.with(func() { w.stalls = &api.Stalls{Began: i} })
+			time.Sleep(time.Second)
+		}
+		defer w.locked()()
+		if pass := stalled * len(w.Members()); w.listed < pass || w.listed > seconds*listRate+listBurst+2*pass {
+			t.Errorf("%d statuses were listed; one pass has %d", w.listed, pass)
 		}
 	})
 }

@@ -38,6 +38,8 @@ type world struct {
 	t     *testing.T
 	start time.Time
 
+	others []peer.ID // further members
+
 	lock                 sync.Mutex
 	pins                 []modelPin
 	changes              []api.Change
@@ -77,7 +79,7 @@ func (w *world) with(change func()) {
 
 func (w *world) now() time.Duration { return time.Since(w.start) }
 func (w *world) Self() peer.ID      { return "a" }
-func (w *world) Members() []peer.ID { return []peer.ID{"a", "b", "c"} }
+func (w *world) Members() []peer.ID { return append([]peer.ID{"a", "b", "c"}, w.others...) }
 
 // accept adds count pins, on holder a unless others are given. after gives each one's time to completion.
 func (w *world) accept(count int, after func(i int) time.Duration, holders ...peer.ID) (cids []api.Cid) {
