@@ -33,7 +33,7 @@ type retrieval struct {
 	isMember func(peer.ID) bool
 	finder   *providers.Finder // set by newBitswap
 
-	skipsBroadcast func(peer.ID) bool // called only for members
+	skipsBroadcast func(id peer.ID, wants int) bool // called only for members
 }
 
 type bitswapParts struct {

@@ -9,18 +9,24 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// skipsBroadcast reports whether a node is a member that is connected only by chance: it is neither a neighbour
-// nor in demand. Fetches and reads ask it directly, and bitswap's wants would keep the connection from closing.
-func (p *peerManager) skipsBroadcast(id peer.ID) bool {
+// maxNeighbourWants is how many open wants are broadcast to the neighbours in a cluster with distant members.
+const maxNeighbourWants = 16
+
+// skipsBroadcast reports whether a node is a member that gets no broadcasts while the given number of wants is open.
+// Fetches and reads ask it directly. Wants would keep a connection that is not in demand from closing. Many of them
+// also skip the neighbours if there are distant members, because the roots are then searched for at once anyway.
+func (p *peerManager) skipsBroadcast(id peer.ID, wants int) bool {
 	members, neighbours := p.topology()
 	_, member := members[id]
-	return member && !neighbours[id] && p.asksDirectly() && !p.demand.has(id)
+	flooded := wants > maxNeighbourWants && len(members) > len(neighbours)
+	return member && (flooded || !neighbours[id]) && p.asksDirectly() && !p.demand.has(id)
 }
 
 // broadcastFilter keeps the wants that bitswap broadcasts from some of the members.
 type broadcastFilter struct {
 	network.BitSwapNetwork
-	isMember, skips func(peer.ID) bool
+	isMember func(peer.ID) bool
+	skips    func(id peer.ID, wants int) bool
 }
 
 // NewMessageSender returns the sender of the wants for one node.
@@ -29,27 +35,30 @@ func (f broadcastFilter) NewMessageSender(ctx context.Context, to peer.ID, optio
 	if err != nil || !f.isMember(to) {
 		return sender, err
 	}
-	return &filteredSender{MessageSender: sender, skips: func() bool { return f.skips(to) }, sent: cid.NewSet()}, nil
+	return &filteredSender{MessageSender: sender, skips: func(wants int) bool { return f.skips(to, wants) }, open: map[cid.Cid]bool{}}, nil
 }
 
 // filteredSender is used by one goroutine, that of bitswap's queue for the node.
 type filteredSender struct {
 	network.MessageSender
-	skips func() bool
-	sent  *cid.Set // the wants that the node has got, and so needs cancelled
+	skips func(wants int) bool
+	open  map[cid.Cid]bool // the wants; true if the node has got one, and so needs it cancelled
 }
 
 // SendMsg removes entries from m, and sends it unless it is then empty. Only broadcast wants ask for no "don't have".
 func (s *filteredSender) SendMsg(ctx context.Context, m message.BitSwapMessage) error {
-	skips := s.skips()
+	skips := s.skips(len(s.open))
 	for _, entry := range m.Wantlist() {
-		switch {
-		case entry.Cancel && s.sent.Has(entry.Cid):
-			s.sent.Remove(entry.Cid)
-		case entry.Cancel, skips && !entry.SendDontHave:
+		sent := s.open[entry.Cid]
+		send := sent
+		if entry.Cancel {
+			delete(s.open, entry.Cid)
+		} else {
+			send = !skips || entry.SendDontHave
+			s.open[entry.Cid] = sent || send
+		}
+		if !send {
 			m.Remove(entry.Cid)
-		default:
-			s.sent.Add(entry.Cid)
 		}
 	}
 	if m.Empty() {

@@ -14,14 +14,16 @@ import (
 )
 
 func TestBroadcastsReachFewMembers(t *testing.T) {
-	for count, want := range map[int]int{3: 3, 39: 6} {
-		m := newManyMembers(count)
+	for _, c := range []struct{ members, wants, reached int }{
+		{3, 0, 3}, {3, maxNeighbourWants + 1, 3}, {39, maxNeighbourWants, 6}, {39, maxNeighbourWants + 1, 0},
+	} {
+		m := newManyMembers(c.members)
 		p := m.join(t, time.Minute).peers
-		reached := slices.DeleteFunc(idsOf(m.infos), p.skipsBroadcast)
-		if len(reached) != want || p.skipsBroadcast("outsider") {
-			t.Errorf("broadcasts reach %d of %d members, want %d and all outsiders", len(reached), count, want)
+		skips := func(id peer.ID) bool { return p.skipsBroadcast(id, c.wants) }
+		if reached := slices.DeleteFunc(idsOf(m.infos), skips); len(reached) != c.reached || skips("outsider") {
+			t.Errorf("%d broadcasts reach %d of %d members, want %d and all outsiders", c.wants, len(reached), c.members, c.reached)
 		}
-		if p.demand.add(idsOf(m.infos)); slices.ContainsFunc(idsOf(m.infos), p.skipsBroadcast) {
+		if p.demand.add(idsOf(m.infos)); slices.ContainsFunc(idsOf(m.infos), skips) {
 			t.Error("broadcasts skip a member in demand")
 		}
 	}
@@ -44,8 +46,12 @@ func (s *countingSender) SendMsg(context.Context, message.BitSwapMessage) error 
 }
 
 func TestBroadcastFilter(t *testing.T) {
-	wire, skips, c := &countingSender{}, false, rawBlock(t, []byte("wanted")).Cid()
-	sender, err := broadcastFilter{wire, func(peer.ID) bool { return true }, func(peer.ID) bool { return skips }}.NewMessageSender(t.Context(), "member", nil)
+	wire, skips, open, c := &countingSender{}, false, 0, rawBlock(t, []byte("wanted")).Cid()
+	filter := broadcastFilter{wire, func(peer.ID) bool { return true }, func(_ peer.ID, wants int) bool {
+		open = wants
+		return skips
+	}}
+	sender, err := filter.NewMessageSender(t.Context(), "member", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,16 +65,17 @@ func TestBroadcastFilter(t *testing.T) {
 	for i, step := range []struct {
 		add         func(message.BitSwapMessage, cid.Cid) int
 		skips, sent bool
+		open        int // before the step
 	}{
-		{broadcast, true, false}, {cancel, true, false},
-		{broadcast, true, false}, {request, true, true}, {cancel, true, true},
-		{broadcast, false, true}, {broadcast, true, false}, {cancel, true, true},
+		{broadcast, true, false, 0}, {cancel, true, false, 1},
+		{broadcast, true, false, 0}, {request, true, true, 1}, {cancel, true, true, 1},
+		{broadcast, false, true, 0}, {broadcast, true, false, 1}, {cancel, true, true, 1},
 	} {
 		m := message.New(false)
 		step.add(m, c)
 		skips, wire.messages = step.skips, 0
-		if err := sender.SendMsg(t.Context(), m); err != nil || (wire.messages > 0) != step.sent {
-			t.Errorf("step %d sent %d messages: %v", i, wire.messages, err)
+		if err := sender.SendMsg(t.Context(), m); err != nil || (wire.messages > 0) != step.sent || open != step.open {
+			t.Errorf("step %d sent %d messages with %d open wants: %v", i, wire.messages, open, err)
 		}
 	}
 }
