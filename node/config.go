@@ -311,6 +311,14 @@ func (c Config) withDetachableCallbacks() (out Config, release func()) {
 			return config != nil && config.Cluster.PacksSmallBlocks()
 		}
 	}
+	if c.Cluster.SearchAtLeader != nil {
+		c.Cluster.SearchAtLeader = func(ctx context.Context, wanted []cid.Cid, delay time.Duration) (peer.ID, bool) {
+			if config := target.Load(); config != nil {
+				return config.Cluster.SearchAtLeader(ctx, wanted, delay)
+			}
+			return "", false
+		}
+	}
 	c.Cluster.Down = func(node peer.ID) bool {
 		config := target.Load()
 		return config != nil && config.Cluster.Down != nil && config.Cluster.Down(node)

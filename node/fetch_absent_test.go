@@ -64,7 +64,11 @@ func (m *manyMembers) join(t *testing.T, stallTimeout time.Duration) *Node {
 // batch asks the members for 200 roots, each of which has one other holder, and returns how many are missing.
 // stored says whether that holder has the root.
 func (m *manyMembers) batch(t *testing.T, recent bool, stored func(i int) bool) (missing int) {
-	n, wants := m.join(t, time.Minute), rootWants{}
+	return m.batchOn(t, m.join(t, time.Minute), recent, stored)
+}
+
+func (m *manyMembers) batchOn(t *testing.T, n *Node, recent bool, stored func(i int) bool) (missing int) {
+	wants := rootWants{}
 	for i := range 200 {
 		root, holder := rawBlock(t, fmt.Append(nil, "root ", i)), m.infos[i%len(m.infos)]
 		if stored(i) {
@@ -86,6 +90,41 @@ func TestAbsentRootsCostFewRequests(t *testing.T) {
 	}
 	if many.requests.Load() > few.requests.Load() {
 		t.Errorf("200 absent roots cost %d requests among 40 peers and %d among 4", many.requests.Load(), few.requests.Load())
+	}
+}
+
+func TestSampleShrinksAfterAMiss(t *testing.T) {
+	m := newManyMembers(39)
+	n, absent := m.join(t, time.Minute), func(int) bool { return false }
+	m.batchOn(t, n, true, absent)
+	first := m.requests.Swap(0)
+	if m.batchOn(t, n, true, absent); m.requests.Load()*sampledRequests != first {
+		t.Errorf("a batch of absent roots cost %d requests, and the next %d", first, m.requests.Load())
+	}
+	if missing := m.batchOn(t, n, true, func(int) bool { return true }); missing > 0 {
+		t.Errorf("%d stored roots are missing after the miss", missing)
+	}
+}
+
+// The leader's denial is proof for GC, so it covers the leader's own blocks and needs every member's answer.
+func TestSearchForAnotherPeer(t *testing.T) {
+	t.Parallel()
+	m, own, lent, absent := newManyMembers(12), rawBlock(t, []byte("own")), rawBlock(t, []byte("lent")), rawBlock(t, []byte("absent"))
+	m.has[m.infos[5].ID] = []blocks.Block{lent}
+	n := m.join(t, time.Minute)
+	if err := n.PutBlocks(testContext(t), []blocks.Block{own}); err != nil {
+		t.Fatal(err)
+	}
+	for b, want := range map[blocks.Block]peer.ID{own: n.ID(), lent: m.infos[5].ID, absent: ""} {
+		holder, denied := n.searchFor(testContext(t), []api.Cid{api.NewCid(absent.Cid()), api.NewCid(b.Cid())}, time.Millisecond)
+		if holder != want || denied != (want == "") {
+			t.Errorf("block %q: holder %q, denied %t", b.RawData(), holder, denied)
+		}
+	}
+	m = newManyMembers(12)
+	m.broken = m.infos[3].ID
+	if _, denied := m.join(t, time.Minute).searchFor(testContext(t), []api.Cid{api.NewCid(absent.Cid())}, time.Millisecond); denied {
+		t.Error("denied although a member has not answered")
 	}
 }
 

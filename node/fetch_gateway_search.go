@@ -32,7 +32,7 @@ func (n *Node) askAllMembers(ctx context.Context, wanted []cid.Cid) peerfetch.Fi
 		return peerfetch.Finding{Denied: true}
 	}
 	for pause := backoff.New(peerfetch.BitswapHeadStart, memberSearchDelay); ; {
-		found := n.members.Search(ctx, n.peers.memberIDs(), wanted, peerfetch.BitswapHeadStart)
+		found := n.searcher.Search(ctx, n.peers.memberIDs(), wanted, peerfetch.BitswapHeadStart)
 		if found.Block != nil || found.Denied || !pause.Wait(ctx) {
 			return found
 		}

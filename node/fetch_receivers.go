@@ -87,12 +87,16 @@ func (wants rootWants) byHolders(n *Node) map[string]*rootRequest {
 }
 
 // sampledRequests is how many sets of holders show whether the members have the roots of a batch of recent pins.
+// After a sample that found nothing, one does.
 const sampledRequests = 3
 
 // sampleRequests divides the requests into a random sample, which includes all that are expected to succeed, and the rest.
-func sampleRequests(requests map[string]*rootRequest) (sample, rest map[string]*rootRequest) {
+func sampleRequests(requests map[string]*rootRequest, afterMiss bool) (sample, rest map[string]*rootRequest) {
 	sample, rest = map[string]*rootRequest{}, map[string]*rootRequest{}
 	room := sampledRequests
+	if afterMiss {
+		room = 1
+	}
 	for key, request := range requests {
 		switch {
 		case request.stored:

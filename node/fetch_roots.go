@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs/boxo/exchange"
@@ -33,6 +34,8 @@ type rootBatcher struct {
 	// busy and lastBatch describe the previous batch. Only run's goroutine uses them.
 	busy      bool
 	lastBatch time.Time // when it was dispatched
+
+	sampleMissed atomic.Bool // the last sample of holders had none of its roots
 
 	mu     sync.Mutex
 	shared *sharedSession
@@ -193,11 +196,14 @@ func (r *rootBatcher) fetchFromMembers(ctx context.Context, n *Node, o *openNode
 	}
 	first, rest := wants.byHolders(n), map[string]*rootRequest{}
 	if n.peers.hasDistant() {
-		first, rest = sampleRequests(first)
+		first, rest = sampleRequests(first, r.sampleMissed.Load())
 	}
 	missing := len(wants)
 	if err := r.request(ctx, n, o, wants, first); err != nil {
 		return err
+	}
+	if len(rest) > 0 {
+		r.sampleMissed.Store(len(wants) == missing)
 	}
 	if len(wants) < missing { // otherwise the content is probably not in the cluster, and memberSearch costs less
 		if err := r.request(ctx, n, o, wants, rest); err != nil {

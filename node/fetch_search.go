@@ -8,6 +8,8 @@ import (
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
@@ -51,12 +53,31 @@ func (s *memberSearch) start(ctx context.Context) {
 	s.result = result
 	s.running.Go(func() {
 		all := n.peers.memberIDs()
-		found := n.members.Search(ctx, all, wanted, n.config.StallTimeout/4)
+		found := n.searcher.Search(ctx, all, wanted, n.config.StallTimeout/4)
 		if found.Block == nil && !found.Denied && ctx.Err() == nil {
 			n.peers.demand.add(n.members.LeftToBitswap(all))
 		}
 		result <- found
 	})
+}
+
+// searchFor implements nodeseam.Local.Search.
+func (n *Node) searchFor(ctx context.Context, wanted []api.Cid, delay time.Duration) (holder peer.ID, denied bool) {
+	cids := make([]cid.Cid, len(wanted))
+	for i, c := range wanted {
+		cids[i] = c.Cid
+	}
+	if n.members == nil {
+		return "", false
+	}
+	for _, err := range n.LentBlocks(ctx, wanted) {
+		if err != nil {
+			return "", false
+		}
+		return n.ID(), false
+	}
+	found := n.members.Search(ctx, n.peers.memberIDs(), cids, delay)
+	return found.From, found.Denied
 }
 
 // leavesRootToSearch reports whether a round does not ask the holders for the root. They have been asked in

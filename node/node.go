@@ -72,6 +72,7 @@ type Node struct {
 	fetchBuffer  fetchBuffer
 	members      *peerfetch.Members
 	downloads    *peerfetch.Downloads
+	searcher     *peerfetch.Searcher
 	gateways     *peerfetch.Gateways // set by Run; may be nil
 	limiter      *ratelimit.Limiter
 
@@ -163,6 +164,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		damageFound:     make(chan struct{}, 1),
 		mfsChanged:      make(chan struct{}, 1),
 	}
+	n.searcher = peerfetch.NewSearcher(n.members, c.Cluster.SearchAtLeader)
 	n.downloads = peerfetch.NewDownloads(n.members, c.FetchStateOf, c.FetchRate)
 	if c.Relay != nil {
 		n.relay = relay.New(c.Relay)
@@ -172,7 +174,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 	n.gc, n.blockReader, n.userPins = newGCScheduler(n), blockReader{&n.ops}, userPins{n}
 	if link != nil {
 		*link = nodeseam.Local{LastGC: n.gc.lastOutcome, KeepOnArrival: n.keepOnArrival, Kept: n.gc.noteKept, Littered: n.Littered,
-			Trees: knownTrees{&n.ops}, Public: n.publicState, SetNetwork: n.peers.setNetwork}
+			Trees: knownTrees{&n.ops}, Public: n.publicState, SetNetwork: n.peers.setNetwork, Search: n.searchFor}
 	}
 	return n, nil
 }

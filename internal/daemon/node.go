@@ -122,6 +122,7 @@ func (d *Daemon) nodeCluster(sources func() blocktransfer.Peers) nodeseam.Cluste
 		Announce:         d.opts.Config.ClusterAnnounce,
 		Health:           d.health.Peers,
 		Down:             func(node peer.ID) bool { return sources().ByNode(node) == "" },
+		SearchAtLeader:   d.searchAtLeader,
 		Gateways:         sourceGatewaysOf(d.opts.Config),
 		HTTPNetworks:     network.HTTPRanges(),
 		Swarm:            nodeseam.Swarm{AppendAnnounce: network.AppendAnnounce, FilterPrivate: network.FilterPrivate, NoPortMapping: !network.PortMapping},

@@ -27,6 +27,7 @@ func (d *Daemon) openOperations() {
 		d.restoreOperations(),
 		d.syncOperations(),
 		d.gcOperations(),
+		d.fetchOperations(),
 	)...)
 	d.endpoints = append(d.endpoints, d.cluster.Endpoints()...)
 }

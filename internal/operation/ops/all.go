@@ -18,7 +18,7 @@ var All = []operation.Declaration{
 	CreateToken, Tokens, RevokeToken, PutToken, RemoveToken, DelegateToken, UseTokens,
 	Audit, RecordAudit,
 	RotateSecret, SecretStatus,
-	TakeTraffic, CollectTraffic, LastGC,
+	TakeTraffic, CollectTraffic, LastGC, SearchBlocks,
 	SetBackupSchedule, RemoveBackupSchedule, RunBackupSchedule, BackupStatus,
 	ChangeRecord,
 	Settings, ChangeSettings,

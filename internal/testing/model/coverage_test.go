@@ -100,6 +100,7 @@ var partOf = map[string][]string{
 	"follow":         {"Follows.Add"},
 	"gc":             {"Audit.Record", "GC.Last"},
 	"import":         {"Namespaces.Import"},
+	"pin":            {"Fetches.Search"},
 	"replace token":  {"Tokens.Put", "Tokens.Remove"},
 	"restore":        {"Restore.Place"},
 	"trash purge":    {"Trash.Purge"},

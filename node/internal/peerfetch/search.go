@@ -78,7 +78,7 @@ func (m *Members) Search(ctx context.Context, all []peer.ID, wanted []cid.Cid, m
 		s.spread = delay
 	}
 	for _, id := range all {
-		m.enqueue(ctx, id, s)
+		m.enqueue(ctx, &m.linkTo(id).searches, func(ctx context.Context, batch []*search) bool { return m.answer(ctx, id, batch) }, s)
 	}
 	denied := true
 	for range all {
@@ -95,20 +95,22 @@ func (m *Members) Search(ctx context.Context, all []peer.ID, wanted []cid.Cid, m
 	return Finding{Denied: denied}
 }
 
-func (m *Members) enqueue(ctx context.Context, id peer.ID, s *search) {
-	q := &m.linkTo(id).searches
+// answerFunc answers each of the searches, and reports whether any got a block.
+type answerFunc func(context.Context, []*search) (supplied bool)
+
+func (m *Members) enqueue(ctx context.Context, q *searchQueue, answer answerFunc, s *search) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if q.waiting = append(q.waiting, s); !q.running {
 		q.running, q.sooner, q.phase = true, make(chan struct{}, 1), rand.Float64()
-		go m.runSearches(context.WithoutCancel(ctx), id, q)
+		go m.runSearches(context.WithoutCancel(ctx), q, answer)
 	} else if s.delay < q.waiting[0].delay && len(q.sooner) == 0 {
 		q.sooner <- struct{}{}
 	}
 }
 
 // runSearches asks one member until every search in its queue has been answered or has ended.
-func (m *Members) runSearches(ctx context.Context, id peer.ID, q *searchQueue) {
+func (m *Members) runSearches(ctx context.Context, q *searchQueue, answer answerFunc) {
 	for {
 		m.mu.Lock()
 		batch, wait := q.next()
@@ -123,7 +125,7 @@ func (m *Members) runSearches(ctx context.Context, id peer.ID, q *searchQueue) {
 			case <-batch[0].done:
 			case <-sooner:
 			}
-		case !m.answer(ctx, id, batch):
+		case !answer(ctx, batch):
 			m.mu.Lock()
 			q.lastMiss = time.Now()
 			m.mu.Unlock()
@@ -197,13 +199,7 @@ func (m *Members) deliver(ctx context.Context, id peer.ID, batch []*search) (res
 	case <-ctx.Done():
 		return rest, ctx.Err()
 	}
-	wanted := cid.NewSet()
-	for _, s := range batch {
-		for _, c := range s.wanted {
-			wanted.Add(c)
-		}
-	}
-	for b, err := range m.request(ctx, id, wanted.Keys()) {
+	for b, err := range m.request(ctx, id, wantedBy(batch)) {
 		if errors.Is(err, api.ErrNotFound) {
 			return rest, nil
 		} else if err != nil {
@@ -225,6 +221,17 @@ func (m *Members) deliver(ctx context.Context, id peer.ID, batch []*search) (res
 		}
 	}
 	return rest, ctx.Err()
+}
+
+// wantedBy returns the blocks of the searches, each once.
+func wantedBy(batch []*search) []cid.Cid {
+	wanted := cid.NewSet()
+	for _, s := range batch {
+		for _, c := range s.wanted {
+			wanted.Add(c)
+		}
+	}
+	return wanted.Keys()
 }
 
 // recordSearch records the result of a request that was not cancelled early.
