@@ -3,9 +3,7 @@ package nodeseam
 import (
 	"context"
 	"net/netip"
-	"time"
 
-	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -28,8 +26,6 @@ type Cluster struct {
 	Health *sickness.Table
 	// Down reports whether the peer of a member's node is down, so that only bitswap can reach that node.
 	Down func(node peer.ID) bool
-	// SearchAtLeader calls Local.Search on the leader. It returns zero values if that fails.
-	SearchAtLeader func(ctx context.Context, wanted []cid.Cid, delay time.Duration) (holder peer.ID, denied bool)
 	// Gateways are the sources of the blocks that no peer has.
 	Gateways sourcegateway.List
 	// HTTPNetworks are the private networks to which a provider record or an origin may make the node send HTTP.

@@ -2,10 +2,8 @@ package nodeseam
 
 import (
 	"context"
-	"time"
 
 	"github.com/ipfs/go-cid"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/mfstrees"
@@ -24,9 +22,6 @@ type Local struct {
 	// Littered says that the node has new garbage although nothing was unpinned.
 	Littered func()
 	Trees    mfstrees.List
-	// Search returns a member's node, or this one, that has one of the blocks. Otherwise denied says that every member
-	// has none or is down. Searches that begin within delay share their requests.
-	Search func(ctx context.Context, wanted []api.Cid, delay time.Duration) (holder peer.ID, denied bool)
 	// SetNetwork replaces Config.Bootstrap and Config.DelegatedRouters with valid lists, before or during Run.
 	// A node that is not public ignores it.
 	SetNetwork func(bootstrap, routers []string)

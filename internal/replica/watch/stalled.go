@@ -21,7 +21,7 @@ const (
 	// holder whose pins may have resumed unnoticed.
 	listRate    = 128
 	catchUpRate = 2048
-	// listBurst is how many statuses may be listed ahead of listRate. Each holder has an equal part, of at most a page.
+	// A holder's next page waits while it is ahead of the rate by a page, or by its equal part of listBurst.
 	listBurst = 4 * listPage
 	// staleAfter is how long a holder's last pass is trusted once that is possible.
 	staleAfter = 15 * time.Second
