@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -311,14 +312,6 @@ func (c Config) withDetachableCallbacks() (out Config, release func()) {
 			return config != nil && config.Cluster.PacksSmallBlocks()
 		}
 	}
-	if c.Cluster.SearchAtLeader != nil {
-		c.Cluster.SearchAtLeader = func(ctx context.Context, wanted []cid.Cid, delay time.Duration) (peer.ID, bool) {
-			if config := target.Load(); config != nil {
-				return config.Cluster.SearchAtLeader(ctx, wanted, delay)
-			}
-			return "", false
-		}
-	}
 	c.Cluster.Down = func(node peer.ID) bool {
 		config := target.Load()
 		return config != nil && config.Cluster.Down != nil && config.Cluster.Down(node)
@@ -335,6 +328,12 @@ func (c Config) withDetachableCallbacks() (out Config, release func()) {
 // forwardMemberCallbacks makes the callbacks that reach other members call those of target, until it is nil.
 func (c *Config) forwardMemberCallbacks(target *atomic.Pointer[Config]) {
 	closed := func(yield func(blocks.Block, error) bool) { yield(nil, errClosing) }
+	c.Cluster.SearchAtLeader = func(ctx context.Context, search ops.BlockSearch) (ops.BlockFinding, error) {
+		if config := target.Load(); config != nil && config.Cluster.SearchAtLeader != nil {
+			return config.Cluster.SearchAtLeader(ctx, search)
+		}
+		return ops.BlockFinding{}, nil
+	}
 	if c.Lend != nil {
 		c.Lend = func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 			if config := target.Load(); config != nil {

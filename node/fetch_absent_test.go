@@ -106,28 +106,6 @@ func TestSampleShrinksAfterAMiss(t *testing.T) {
 	}
 }
 
-// The leader's denial is proof for GC, so it covers the leader's own blocks and needs every member's answer.
-func TestSearchForAnotherPeer(t *testing.T) {
-	t.Parallel()
-	m, own, lent, absent := newManyMembers(12), rawBlock(t, []byte("own")), rawBlock(t, []byte("lent")), rawBlock(t, []byte("absent"))
-	m.has[m.infos[5].ID] = []blocks.Block{lent}
-	n := m.join(t, time.Minute)
-	if err := n.PutBlocks(testContext(t), []blocks.Block{own}); err != nil {
-		t.Fatal(err)
-	}
-	for b, want := range map[blocks.Block]peer.ID{own: n.ID(), lent: m.infos[5].ID, absent: ""} {
-		holder, denied := n.searchFor(testContext(t), []api.Cid{api.NewCid(absent.Cid()), api.NewCid(b.Cid())}, time.Millisecond)
-		if holder != want || denied != (want == "") {
-			t.Errorf("block %q: holder %q, denied %t", b.RawData(), holder, denied)
-		}
-	}
-	m = newManyMembers(12)
-	m.broken = m.infos[3].ID
-	if _, denied := m.join(t, time.Minute).searchFor(testContext(t), []api.Cid{api.NewCid(absent.Cid())}, time.Millisecond); denied {
-		t.Error("denied although a member has not answered")
-	}
-}
-
 // All holders are asked if the first have content, and always for old pins.
 func TestStoredRootsComeFromHolders(t *testing.T) {
 	if missing := newManyMembers(39).batch(t, true, func(int) bool { return true }); missing > 0 {

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
-	"github.com/ipfs/go-cid"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
@@ -59,25 +57,6 @@ func (s *memberSearch) start(ctx context.Context) {
 		}
 		result <- found
 	})
-}
-
-// searchFor implements nodeseam.Local.Search.
-func (n *Node) searchFor(ctx context.Context, wanted []api.Cid, delay time.Duration) (holder peer.ID, denied bool) {
-	cids := make([]cid.Cid, len(wanted))
-	for i, c := range wanted {
-		cids[i] = c.Cid
-	}
-	if n.members == nil {
-		return "", false
-	}
-	for _, err := range n.LentBlocks(ctx, wanted) {
-		if err != nil {
-			return "", false
-		}
-		return n.ID(), false
-	}
-	found := n.members.Search(ctx, n.peers.memberIDs(), cids, delay)
-	return found.From, found.Denied
 }
 
 // leavesRootToSearch reports whether a round does not ask the holders for the root. They have been asked in

@@ -164,7 +164,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		damageFound:     make(chan struct{}, 1),
 		mfsChanged:      make(chan struct{}, 1),
 	}
-	n.searcher = peerfetch.NewSearcher(n.members, c.Cluster.SearchAtLeader)
+	n.searcher = peerfetch.NewSearcher(n.members, n.searchAtLeader)
 	n.downloads = peerfetch.NewDownloads(n.members, c.FetchStateOf, c.FetchRate)
 	if c.Relay != nil {
 		n.relay = relay.New(c.Relay)

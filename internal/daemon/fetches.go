@@ -8,6 +8,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/node"
 )
 
@@ -15,6 +18,20 @@ import (
 func (d *Daemon) receivingNodes(ctx context.Context, roots []cid.Cid) map[cid.Cid]peer.ID {
 	return blocktransfer.ReceiverLookup{Self: d.ID(), Local: &d.receivers, Leader: d.log.Leader,
 		Remote: d.remote.Receivers, ViewOf: d.monitor.ViewOf}.Nodes(ctx, roots)
+}
+
+func (d *Daemon) fetchOperations() []operation.Binding {
+	return []operation.Binding{ops.SearchBlocks.Bind(func(ctx context.Context, search ops.BlockSearch) (ops.BlockFinding, error) {
+		if d.localNode.Search == nil { // with an external node, the caller asks the members itself
+			return ops.BlockFinding{}, nil
+		}
+		return d.localNode.Search(ctx, search)
+	})}
+}
+
+// searchAtLeader implements nodeseam.Cluster.SearchAtLeader. A leader of an earlier release answers unsupported.
+func (d *Daemon) searchAtLeader(ctx context.Context, search ops.BlockSearch) (ops.BlockFinding, error) {
+	return ops.SearchBlocks.Call(caller.Self(ctx), d.cluster.Operations(), search)
 }
 
 // fetchStates returns node.Config.FetchStateOf.

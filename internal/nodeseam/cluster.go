@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
@@ -26,6 +27,8 @@ type Cluster struct {
 	Health *sickness.Table
 	// Down reports whether the peer of a member's node is down, so that only bitswap can reach that node.
 	Down func(node peer.ID) bool
+	// SearchAtLeader calls Local.Search on the leader.
+	SearchAtLeader func(context.Context, ops.BlockSearch) (ops.BlockFinding, error)
 	// Gateways are the sources of the blocks that no peer has.
 	Gateways sourcegateway.List
 	// HTTPNetworks are the private networks to which a provider record or an origin may make the node send HTTP.

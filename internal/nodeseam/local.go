@@ -6,6 +6,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/mfstrees"
 )
 
@@ -22,6 +23,8 @@ type Local struct {
 	// Littered says that the node has new garbage although nothing was unpinned.
 	Littered func()
 	Trees    mfstrees.List
+	// Search looks for blocks in this node and asks every member, on behalf of another peer.
+	Search func(context.Context, ops.BlockSearch) (ops.BlockFinding, error)
 	// SetNetwork replaces Config.Bootstrap and Config.DelegatedRouters with valid lists, before or during Run.
 	// A node that is not public ignores it.
 	SetNetwork func(bootstrap, routers []string)

@@ -20,7 +20,8 @@ type BlockSearch struct {
 // BlockFinding is the result of a BlockSearch. Its zero value says that some member has not answered.
 type BlockFinding struct {
 	Holder []byte // the ID of an IPFS node that has one of the blocks
-	Denied bool   // every member has none of them, or is down
+	// DeniedBy is set if no node that is up has any. It is the SHA-256 of the sorted IDs of those nodes.
+	DeniedBy []byte
 }
 
 // SearchBlocks is sent by the peers of a large cluster.

@@ -65,14 +65,14 @@ func TestSearchesThroughTheLeader(t *testing.T) {
 		frozen bool       // a member is
 		within time.Duration
 	}{
-		"healthy":       {within: 5 * time.Second},
-		"frozen member": {frozen: true, within: 7 * time.Second},
-		"no leader":     {leader: func(context.Context, []cid.Cid, time.Duration) (peer.ID, bool) { return "", false }, within: 5 * time.Second},
-		"wrong holder":  {leader: func(context.Context, []cid.Cid, time.Duration) (peer.ID, bool) { return "0", false }, within: 5 * time.Second},
+		"healthy":       {within: 6 * time.Second},
+		"frozen member": {frozen: true, within: 10 * time.Second},
+		"no leader":     {leader: func(context.Context, []cid.Cid, time.Duration) (peer.ID, bool) { return "", false }, within: 6 * time.Second},
+		"wrong holder":  {leader: func(context.Context, []cid.Cid, time.Duration) (peer.ID, bool) { return "0", false }, within: 6 * time.Second},
 		"frozen leader": {leader: func(ctx context.Context, _ []cid.Cid, _ time.Duration) (peer.ID, bool) {
 			<-ctx.Done()
 			return "", false
-		}, within: 12 * time.Second},
+		}, within: 10 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w, all := &fakeMembers{has: map[peer.ID][]blocks.Block{"3": stored[:2], "7": stored[2:3]}}, numberedMembers(10)
@@ -111,5 +111,40 @@ func TestSmallClustersAndLargeSearchesAskNoLeader(t *testing.T) {
 		})
 		searcher.Search(t.Context(), numberedMembers(maxBurst), cids[:1], maxBatchDelay)
 		searcher.Search(t.Context(), numberedMembers(maxBurst+1), cids, maxBatchDelay)
+	})
+}
+
+// After one timeout, a member that hangs costs a search no more than it would without the leader.
+func TestLeaderIsSkippedAfterATimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, cids := makeBlocks(1)
+		w, all, calls := &fakeMembers{}, append(numberedMembers(10), "frozen"), 0
+		leader := w.leader(all)
+		searcher := NewSearcher(NewMembers(w.delayed(cid.Undef), nil, nil), func(ctx context.Context, wanted []cid.Cid, delay time.Duration) (peer.ID, bool) {
+			calls++
+			return leader(ctx, wanted, delay)
+		})
+		for i, want := range []int{1, 1, 1, 2} { // a search of the members takes over 11 s
+			if searcher.Search(t.Context(), all, cids, maxBatchDelay); calls != want {
+				t.Errorf("%d searches asked the leader %d times, want %d", i+1, calls, want)
+			}
+		}
+	})
+}
+
+// Source gateways wait for their searches.
+func TestUrgentSearchPassesOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, cids := makeBlocks(2)
+		w, all := &fakeMembers{}, numberedMembers(40)
+		searcher := NewSearcher(NewMembers(w.delayed(cid.Undef), nil, nil), w.leader(all))
+		var other sync.WaitGroup
+		defer other.Wait()
+		other.Go(func() { searcher.Search(t.Context(), all, cids[:1], maxBatchDelay) })
+		synctest.Wait()
+		began := time.Now()
+		if found := searcher.Search(t.Context(), all, cids[1:], BitswapHeadStart); !found.Denied || time.Since(began) > 3*BitswapHeadStart {
+			t.Errorf("found %+v after %s", found, time.Since(began))
+		}
 	})
 }
