@@ -132,7 +132,7 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 		}
 		defer release()
 	}
-	f.providers, ctx = o.providers.Start(ctx, pin)
+	f.providers, ctx = o.providers.Start(ctx, pin, func() string { return n.peers.sourceHint(o, holders) })
 	defer f.providers.Close()
 	err = f.complete(ctx)
 	unprotect(err == nil && !capacity.estimating())
@@ -142,13 +142,21 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 	return nil
 }
 
+// findingOf implements trackerseam.Store.Finding.
+func (n *Node) findingOf(root cid.Cid) string {
+	if o := n.ops.current(); o != nil {
+		return o.providers.Finding(root)
+	}
+	return ""
+}
+
 // complete runs the fetch, and checks and reports its size.
 func (f *fetch) complete(ctx context.Context) error {
 	err := f.run(ctx)
 	if err == nil {
 		err = cmp.Or(f.walk.Err(), f.checkMaxSize())
 	} else if ctx.Err() != nil {
-		err = f.unlessDenied(f.providers.Explain(withCause(ctx, err), f.node.peers.sourceHint(f.open, f.holders)))
+		err = f.unlessDenied(f.providers.Explain(withCause(ctx, err)))
 	}
 	if err == nil && f.capacity.estimating() {
 		err = f.checkEstimate()
@@ -300,7 +308,7 @@ func (f *fetch) run(ctx context.Context) error {
 			err := api.Errorf(api.CodeUnavailable, "no connected peer sent block %s within %s%s",
 				f.missing[0], time.Duration(stalls)*f.node.config.StallTimeout,
 				f.node.peers.unadmittedHint(f.holders)).Because(api.ReasonOfSilence(after))
-			return f.unlessDenied(f.providers.Explain(err, f.node.peers.sourceHint(f.open, f.holders)))
+			return f.unlessDenied(f.providers.Explain(err))
 		}
 		f.node.logger.Debug("fetch stalled; retrying", "cid", f.root, "missing", len(f.missing), "stalls", stalls)
 		f.node.peers.connect(ctx, f.open, f.holders)

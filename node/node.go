@@ -170,7 +170,8 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		n.relay = relay.New(c.Relay)
 	}
 	n.entities = n.newEntities()
-	n.storeOffer = trackerseam.NewOffer(trackerseam.Store{Packs: scrubbedPacks{&n.ops}, Losses: func() packloss.Source { return n.losses }})
+	n.storeOffer = trackerseam.NewOffer(trackerseam.Store{Packs: scrubbedPacks{&n.ops}, Losses: func() packloss.Source { return n.losses },
+		Finding: n.findingOf})
 	n.gc, n.blockReader, n.userPins = newGCScheduler(n), blockReader{&n.ops}, userPins{n}
 	if link != nil {
 		*link = nodeseam.Local{LastGC: n.gc.lastOutcome, KeepOnArrival: n.keepOnArrival, Kept: n.gc.noteKept, Littered: n.Littered,

@@ -31,7 +31,7 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 		}
 	}
 	search := new(streamSearch)
-	search.Search, ctx = o.providers.Start(ctx, pin)
+	search.Search, ctx = o.providers.Start(ctx, pin, func() string { return n.peers.sourceHint(o, holders) })
 	needed := make(chan struct{})
 	gateways := n.gatewaysFor(ctx, o, pin)
 	if pin.Sharding != nil && pin.Sharding.State == api.ShardsSplitting { // it reads whole copies or earlier shards
@@ -64,7 +64,7 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 			defer done()
 			read(call, wanted)(func(b blocks.Block, err error) bool {
 				if err != nil {
-					err = sourcegateway.Explain(search.Explain(err, n.peers.sourceHint(o, holders)), outside.Problems())
+					err = sourcegateway.Explain(search.Explain(err), outside.Problems())
 				}
 				return yield(b, err)
 			})

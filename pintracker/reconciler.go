@@ -27,6 +27,7 @@ type reconciler struct {
 	outcomes *outcomes
 	resumed  resumedPins
 	repairs  recentRepairs
+	finding  func(root cid.Cid) string // see trackerseam.Store; nil for an external node
 
 	// These signals wake the goroutines that act on changed records.
 	toFetch, toUnpin, toDiff signal

@@ -230,6 +230,21 @@ func (r *reconciler) addProgress(key string, rec *record.Record) {
 	}
 }
 
+// addFinding puts what the lookup of a parked fetch found before the error in rec. r.mu must be held.
+func (r *reconciler) addFinding(key string, rec *record.Record) {
+	o := r.ops[key]
+	if r.finding == nil || o == nil || o.fetch == nil || rec.Status != api.StatusPinning || o.fetch.idleFor(time.Now()) < parkAfter {
+		return
+	}
+	switch finding := r.finding(o.pin.Cid.Cid); {
+	case finding == "":
+	case rec.ErrText == "":
+		rec.ErrText = finding
+	default:
+		rec.ErrText = finding + "; the last attempt failed: " + rec.ErrText
+	}
+}
+
 func (r *reconciler) pinInfos(page []store.Entry) ([]api.PinInfo, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -240,6 +255,7 @@ func (r *reconciler) pinInfos(page []store.Entry) ([]api.PinInfo, error) {
 			return nil, err
 		}
 		r.addProgress(e.Cid, &e.Rec)
+		r.addFinding(e.Cid, &e.Rec)
 		out[i] = e.Rec.Info(api.NewCid(c), r.self)
 	}
 	return out, nil

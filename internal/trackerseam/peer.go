@@ -23,11 +23,14 @@ type Peer struct {
 	NeverStored func(cid.Cid) (bool, error)
 }
 
-// Store is the block store of the embedded node.
+// Store is the block store of the embedded node, and its search for missing blocks.
 type Store struct {
 	Packs packscrub.Packs
 	// Losses returns nil for a repository without packs. Call it after the node's RepoID has succeeded.
 	Losses func() packloss.Source
+	// Finding returns what the last lookup of a running fetch found, or "" if none has ended since its last block.
+	// It does not block.
+	Finding func(root cid.Cid) string
 }
 
 // Node is a node that embeds an Offer. Its method is not exported, because package node may gain no name.

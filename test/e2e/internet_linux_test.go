@@ -142,6 +142,45 @@ func TestPinFromAnHTTPProvider(t *testing.T) {
 	joined.Shell(localIPFS + ` get -o site ` + root + `; diff -r site ../storage/site`)
 }
 
+// While the first attempt is still running, the status says what its lookup found.
+func TestStatusSaysWhatALookupFound(t *testing.T) {
+	t.Parallel()
+	d := deployOnInternet(t, fixture.Options{Lookups: slowLookups, Sites: make([]fixture.Site, 1)})
+	p := d.Peers[0]
+	source, _ := silentKubo(d, "source")
+	gone, unreachable := silentKubo(d, "gone")
+	gone.Kill()
+	d.Internet.Router.Provide(gone.Addr, unreachable)
+	unknown := source.Shell(`echo unknown | ipfs add -Q --only-hash`)
+	partial := source.Shell(`seq 300000 >file; ipfs add -Q --pin=false file`)
+	leaf := source.Shell(`ipfs refs ` + partial + ` | tail -n 1`)
+	source.Run("ipfs", "block", "rm", leaf)
+	d.Internet.Router.Provide(source.Addr, partial)
+	findings := map[string]string{
+		unknown:     "no provider found",
+		unreachable: "found 1 provider, none reachable",
+		partial:     "found 1 provider and connected to 1, which lacks or withholds block " + leaf,
+	}
+	for root := range findings {
+		p.Run("cluster-ctl", "pin", "add", "--no-status", root)
+	}
+	began := time.Now()
+	for _, root := range []string{unknown, unreachable, partial} {
+		finding := findings[root]
+		eventually(t, time.Minute, "the status says "+finding, func(ctx context.Context) error {
+			pause(ctx, 250*time.Millisecond)
+			status, err := p.Try(ctx, "cluster-ctl", "status", root)
+			if err == nil && !(strings.Contains(status, "PINNING: "+finding+" |") && strings.Contains(status, "Attempts: 0")) {
+				err = fmt.Errorf("it is %s", status)
+			}
+			return err
+		})
+		t.Logf("%q after %.1f s", finding, time.Since(began).Seconds())
+	}
+	source.Shell(`ipfs add -Q file`)
+	awaitPinned(t, d, partial)
+}
+
 // AutoNAT tells which peers can be dialled. A peer behind 1:1 NAT learns its address, and outsiders read from it.
 func TestReachabilityBehindNAT(t *testing.T) {
 	t.Parallel()

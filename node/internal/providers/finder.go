@@ -2,6 +2,8 @@ package providers
 
 import (
 	"context"
+	"slices"
+	"sync"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/ipfs/go-cid"
@@ -28,13 +30,47 @@ type Finder struct {
 	reads   routing.ContentDiscovery
 	queue   *queue
 	missed  *lru.Cache[cid.Cid, struct{}]
+
+	mu       sync.Mutex
+	searches map[cid.Cid][]*Search // the open ones, by root
 }
 
 // NewFinder returns a finder that asks router. Sessions that belong to no Search use reads, which must also
 // connect to what it finds.
 func NewFinder(router routing.ContentDiscovery, network Network, reads routing.ContentDiscovery) *Finder {
 	missed, _ := lru.New[cid.Cid, struct{}](maxMissed) // fails only for a size below 1
-	return &Finder{router: router, network: network, reads: reads, queue: newQueue(), missed: missed}
+	return &Finder{router: router, network: network, reads: reads, queue: newQueue(), missed: missed, searches: map[cid.Cid][]*Search{}}
+}
+
+func (f *Finder) add(s *Search) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.searches[s.root] = append(f.searches[s.root], s)
+}
+
+func (f *Finder) remove(s *Search) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.searches[s.root] = slices.DeleteFunc(f.searches[s.root], func(other *Search) bool { return other == s })
+	if len(f.searches[s.root]) == 0 {
+		delete(f.searches, s.root)
+	}
+}
+
+// Finding returns what the last lookup of an open search for root found, or "" if none has ended since its last
+// block. f may be nil.
+func (f *Finder) Finding(root cid.Cid) string {
+	if f == nil {
+		return ""
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, s := range f.searches[root] {
+		if finding := s.settledFinding(); finding != "" {
+			return finding
+		}
+	}
+	return ""
 }
 
 type searchKey struct{}

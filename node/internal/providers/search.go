@@ -18,6 +18,8 @@ import (
 const (
 	// repeatAfter is how long the result of a lookup stands if no block arrives.
 	repeatAfter = 2 * time.Second
+	// answerTime is how long a provider that was just reached has to send a block, before Finding says that it does not.
+	answerTime = 2 * time.Second
 	// workingInterval is less than the silence after which a busy tracker cancels a fetch.
 	workingInterval = 8 * time.Second
 )
@@ -27,6 +29,7 @@ type Search struct {
 	finder   *Finder
 	root     cid.Cid
 	request  request
+	hint     func() string
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	due      chan struct{} // signals that active was set
@@ -41,18 +44,21 @@ type Search struct {
 	endedAt time.Time     // when such a lookup last ended; zero if none has
 	reached []peer.ID     // by all lookups
 	changed chan struct{} // closed when reached or active changes
+	finding string        // of the lookup that ended last; empty once a block has arrived
+	foundAt time.Time     // when finding last changed
 }
 
 // Start starts the search of a fetch, and returns it with the context for the fetch's bitswap sessions. The search
-// must be closed. It is nil if f is.
-func (f *Finder) Start(ctx context.Context, pin api.Pin) (*Search, context.Context) {
+// must be closed. It is nil if f is. hint returns the text that follows a finding, and may block.
+func (f *Finder) Start(ctx context.Context, pin api.Pin, hint func() string) (*Search, context.Context) {
 	if f == nil {
 		return nil, ctx
 	}
 	lookups, cancel := context.WithCancel(ctx)
-	s := &Search{finder: f, root: pin.Cid.Cid, cancel: cancel,
+	s := &Search{finder: f, root: pin.Cid.Cid, hint: hint, cancel: cancel,
 		request: request{namespace: pin.Namespace, urgent: pin.Priority == api.PriorityHigh, pinnedAt: pin.Timestamp},
 		due:     make(chan struct{}, 1), received: make(chan struct{}, 1), working: make(chan struct{}, 1), changed: make(chan struct{})}
+	f.add(s)
 	s.running.Go(func() {
 		for lookups.Err() == nil {
 			select {
@@ -69,6 +75,7 @@ func (f *Finder) Start(ctx context.Context, pin api.Pin) (*Search, context.Conte
 // Close ends the lookup in progress and waits for it.
 func (s *Search) Close() {
 	if s != nil {
+		s.finder.remove(s)
 		s.cancel()
 		s.running.Wait()
 	}
@@ -143,6 +150,29 @@ func (s *Search) attempt(ctx context.Context) {
 	} else {
 		s.finder.missed.Remove(s.root)
 	}
+	if ctx.Err() == nil {
+		s.keepFinding(l)
+	}
+}
+
+// keepFinding records the result of a lookup that has ended, unless a block has arrived since it began.
+func (s *Search) keepFinding(l *lookup) {
+	finding := l.finding(s.missing()) + s.hint()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.began && finding != s.finding {
+		s.finding, s.foundAt = finding, time.Now()
+	}
+}
+
+// settledFinding returns the finding once it has stood for answerTime.
+func (s *Search) settledFinding() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.foundAt) < answerTime {
+		return ""
+	}
+	return s.finding
 }
 
 // signalWork signals Working until stop is called.
@@ -227,7 +257,7 @@ func (s *Search) Received() {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.block, s.began, s.endedAt = cid.Undef, false, time.Time{}
+	s.block, s.began, s.endedAt, s.finding = cid.Undef, false, time.Time{}, ""
 	signal(s.received)
 }
 
@@ -259,9 +289,8 @@ func (s *Search) Reached() []peer.ID {
 	return slices.Clone(s.reached)
 }
 
-// Explain adds the state of the search to the error of a fetch that has ended without its blocks. hint follows
-// the finding, if there is one.
-func (s *Search) Explain(err error, hint string) error {
+// Explain adds the state of the search to the error of a fetch that has ended without its blocks.
+func (s *Search) Explain(err error) error {
 	if s == nil {
 		return err
 	}
@@ -270,7 +299,7 @@ func (s *Search) Explain(err error, hint string) error {
 	s.mu.Unlock()
 	state := trackerseam.Lookup{Queued: block.Defined() && !began}
 	if block.Defined() && began {
-		state.Finding = latest.finding(block) + hint
+		state.Finding = latest.finding(block) + s.hint()
 	}
 	return state.Explain(err)
 }

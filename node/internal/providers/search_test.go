@@ -90,12 +90,14 @@ func (n *internet) ClearBackoff(id peer.ID) {
 
 func key(name string, n int) cid.Cid { return blocks.NewBlock(fmt.Append(nil, name, n)).Cid() }
 
+func noHint() string { return "" }
+
 func look(t *testing.T, f *Finder, namespace string, root cid.Cid) *Search {
 	return lookFor(t, f, api.Pin{Cid: api.NewCid(root), Timestamp: time.Now(), Namespace: namespace})
 }
 
 func lookFor(t *testing.T, f *Finder, pin api.Pin) *Search {
-	s, _ := f.Start(t.Context(), pin)
+	s, _ := f.Start(t.Context(), pin, noHint)
 	t.Cleanup(s.Close)
 	s.Look(pin.Cid.Cid)
 	synctest.Wait()
@@ -103,7 +105,7 @@ func lookFor(t *testing.T, f *Finder, pin api.Pin) *Search {
 }
 
 func stateOf(s *Search) trackerseam.Lookup {
-	return trackerseam.LookupOf(s.Explain(errors.New("stalled"), ""))
+	return trackerseam.LookupOf(s.Explain(errors.New("stalled")))
 }
 
 func TestSessionFindsProvidersOfRootAndBlock(t *testing.T) {
@@ -111,7 +113,7 @@ func TestSessionFindsProvidersOfRootAndBlock(t *testing.T) {
 		root, leaf := key("root", 0), key("leaf", 0)
 		n := &internet{records: map[cid.Cid][]peer.ID{root: {"down", "up1", "self"}, leaf: {"up2", "up1"}}}
 		f := NewFinder(n, n, nil)
-		s, ctx := f.Start(t.Context(), api.Pin{Cid: api.NewCid(root)})
+		s, ctx := f.Start(t.Context(), api.Pin{Cid: api.NewCid(root)}, noHint)
 		defer s.Close()
 		var got []peer.ID
 		for provider := range f.FindProvidersAsync(ctx, leaf, 0) {
@@ -266,6 +268,48 @@ func TestSlowLookupSignalsWork(t *testing.T) {
 		s, began := look(t, NewFinder(n, n, nil), "", root), time.Now()
 		if <-s.Working(); time.Since(began) != workingInterval || !s.Pending() {
 			t.Errorf("signal after %s", time.Since(began))
+		}
+	})
+}
+
+func TestFindingOfARunningSearch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		root, leaf := key("root", 0), key("leaf", 0)
+		n := &internet{records: map[cid.Cid][]peer.ID{root: {"up"}}}
+		f := NewFinder(n, n, nil)
+		want := func(when string, after time.Duration, block cid.Cid) {
+			t.Helper()
+			time.Sleep(after)
+			synctest.Wait()
+			text := ""
+			if block.Defined() {
+				text = "found 1 provider and connected to 1, which lacks or withholds block " + block.String() + "; hint"
+			}
+			if got := f.Finding(root); got != text {
+				t.Errorf("%s: %q, want %q", when, got, text)
+			}
+		}
+		idle, _ := f.Start(t.Context(), api.Pin{Cid: api.NewCid(root)}, noHint)
+		s, _ := f.Start(t.Context(), api.Pin{Cid: api.NewCid(root)}, func() string { return "; hint" })
+		s.Look(root)
+		want("before the provider can answer", hitTime, cid.Undef)
+		want("after the lookup", answerTime, root)
+		idle.Close()
+		s.Repeat()
+		want("during the next lookup", hitTime/2, root)
+		want("after the next lookup", hitTime/2, root)
+		s.Received()
+		want("after a block", 0, cid.Undef)
+		s.Look(leaf)
+		want("during a lookup of the next block", hitTime, cid.Undef)
+		s.Received()
+		want("after a lookup that a block overtook", time.Minute, cid.Undef)
+		s.Look(leaf)
+		want("after the next stall", missTime+answerTime, leaf)
+		s.Close()
+		want("after the fetch", 0, cid.Undef)
+		if len(f.searches) > 0 || (*Finder)(nil).Finding(root) != "" {
+			t.Errorf("%d roots are left, or a node without routing has a finding", len(f.searches))
 		}
 	})
 }
