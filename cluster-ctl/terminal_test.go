@@ -12,7 +12,9 @@ import (
 	"github.com/rivo/uniseg"
 	"github.com/urfave/cli/v2"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pinwait"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 )
 
@@ -85,6 +87,18 @@ func TestWaitShowsWhatItWaitsFor(t *testing.T) {
 	if code != exitPeerError || !strings.HasPrefix(out, "waiting until it is pinned on 2 peers: 1 done (") ||
 		!strings.Contains(out, "s)\n  peer1: pin_error, no_providers\n\r\x1b[2A\x1b[J") {
 		t.Errorf("exit code %d: %q", code, out)
+	}
+}
+
+func TestWaitShowsWhatALookupFound(t *testing.T) {
+	const finding = "found 3 providers, none reachable"
+	info := api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{
+		"a": {PeerName: "peer0", Status: api.StatusPinning, Reason: api.ReasonNoProviders, Error: finding},
+		"b": {PeerName: "peer1", Status: api.StatusPinning, Reason: api.ReasonNoProviders},
+	}}
+	_, got := describeWait(info, pinwait.Pin{}, api.StatusPinned, 0)
+	if want := []string{"peer0: pinning, " + finding, "peer1: pinning, no_providers"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
 	}
 }
 

@@ -150,8 +150,17 @@ func Pending(info api.GlobalPinInfo, target api.TrackerStatus) (peers []string, 
 		case p.Status.Match(target):
 			reached++
 		default:
-			peers = append(peers, p.label()+": "+joinSet(", ", p.Status.String(), p.progress(), Sentence(cmp.Or(string(p.Reason), p.Error))))
+			peers = append(peers, p.label()+": "+joinSet(", ", p.Status.String(), p.progress(), Sentence(p.whyPending())))
 		}
 	}
 	return peers, reached
+}
+
+// whyPending prefers the error of a running attempt, which says what it waits for. A retry that has blocks may
+// still carry the error of the last attempt.
+func (p peerStatus) whyPending() string {
+	if p.Status == api.StatusPinning && (p.AttemptCount == 0 || p.Blocks == 0) {
+		return cmp.Or(p.Error, string(p.Reason))
+	}
+	return cmp.Or(string(p.Reason), p.Error)
 }
