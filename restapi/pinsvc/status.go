@@ -97,16 +97,20 @@ func (s *pinStatus) prependDetails(text string) {
 
 // delegates returns addresses of the holders' IPFS nodes, to which a client connects to provide the
 // blocks. Those with the widest scope come first. Within a scope the nodes' addresses are interleaved,
-// so that truncation keeps some of each.
+// so that truncation keeps some of each. A node with an address on the internet gives no container name.
 func delegates(info api.GlobalPinInfo) []string {
 	type delegate struct {
 		scope, position int
 		addr            string
 	}
 	var all []delegate
-	for _, p := range copies.In(info).Holders() {
+	for _, p := range delegateHolders(info) {
 		var counts [scopeMachine + 1]int
-		for _, addr := range netconf.ForClients(p.IPFSAddresses, false) {
+		public := slices.ContainsFunc(p.IPFSAddresses, func(addr multiaddr.Multiaddr) bool { return scopeOf(addr) <= scopeRelay })
+		for _, addr := range p.IPFSAddresses {
+			if public && netconf.LocalName(addr) {
+				continue
+			}
 			if _, err := addr.ValueForProtocol(multiaddr.P_P2P); err != nil && p.IPFS != "" {
 				addr = multiaddr.Join(addr, multiaddr.StringCast("/p2p/"+p.IPFS.String()))
 			}
@@ -125,6 +129,19 @@ func delegates(info api.GlobalPinInfo) []string {
 		}
 	}
 	return out
+}
+
+// delegateHolders returns the holders that answered and have an address. If there is none it returns all holders,
+// because the specification requires a delegate.
+func delegateHolders(info api.GlobalPinInfo) []copies.Holder {
+	all := copies.In(info).Holders()
+	up := slices.DeleteFunc(slices.Clone(all), func(h copies.Holder) bool {
+		return copies.StateOf(h.PinInfoShort) == copies.Unreachable || len(h.IPFSAddresses) == 0
+	})
+	if len(up) == 0 {
+		return all
+	}
+	return up
 }
 
 // From where an address can be reached, widest first.

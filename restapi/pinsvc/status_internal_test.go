@@ -46,3 +46,34 @@ func TestDelegatesWorkFromOutside(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestDelegatesOmitWhatCannotBeDialled(t *testing.T) {
+	const (
+		public, other  = "/ip4/11.0.0.1/tcp/1", "/ip4/11.0.0.2/tcp/1"
+		documentation  = "/ip4/203.0.113.1/tcp/1"
+		lan, linkLocal = "/ip4/10.0.0.1/tcp/1", "/ip4/169.254.0.1/tcp/1"
+		name, loopback = "/dns4/peer0/tcp/1", "/ip4/127.0.0.1/tcp/1"
+	)
+	for title, c := range map[string]struct{ up, down, want []string }{
+		"a holder is down":         {[]string{loopback, other}, []string{public, lan}, []string{other, loopback}},
+		"all holders are down":     {nil, []string{loopback, public}, []string{public, loopback}},
+		"only local addresses":     {[]string{loopback, name, lan}, nil, []string{name, lan, loopback}},
+		"local addresses are last": {[]string{loopback, name, lan, linkLocal, public}, nil, []string{public, lan, linkLocal, loopback}},
+		"a documentation address":  {[]string{name, lan, documentation}, nil, []string{documentation, lan}},
+	} {
+		got := delegates(api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{
+			"a": holderAt(api.StatusClusterError, c.down), "b": holderAt(api.StatusPinning, c.up),
+		}})
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %v, want %v", title, got, c.want)
+		}
+	}
+}
+
+func holderAt(status api.TrackerStatus, addrs []string) api.PinInfoShort {
+	p := api.PinInfoShort{Status: status}
+	for _, addr := range addrs {
+		p.IPFSAddresses = append(p.IPFSAddresses, multiaddr.StringCast(addr))
+	}
+	return p
+}
