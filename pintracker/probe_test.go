@@ -171,7 +171,7 @@ func TestWaitingForWorkers(t *testing.T) {
 		if info := r.want(nthCid(0), api.StatusPinning); info.Error != "" {
 			t.Errorf("what is fetched says %q", info.Error)
 		}
-		if info := r.want(nthCid(2), api.StatusPinning); !strings.Contains(info.Error, "waiting for other pins to be fetched") || info.AttemptCount != 0 {
+		if info := r.want(nthCid(2), api.StatusPinning); strings.Count(info.Error, "waiting for other pins to be fetched") != 1 || info.AttemptCount != 0 {
 			t.Errorf("what waits says %+v", info)
 		}
 		r.source.unpin(nthCid(1))

@@ -189,7 +189,6 @@ func (r *reconciler) preview(cids []cid.Cid) ([]store.Entry, error) {
 			}
 			e.Rec = next
 		}
-		r.addProgress(e.Cid, &e.Rec)
 		page = append(page, e)
 	}
 	return page, nil
