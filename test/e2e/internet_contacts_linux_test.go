@@ -60,6 +60,20 @@ func listeners(t *testing.T, p *fixture.Peer) []string {
 	return slices.Sorted(strings.FieldsSeq(sockets + "\n" + transports))
 }
 
+// unexpectedContacts returns the contacts of the peers, except those with DHT servers, members and the provider,
+// and those with a host and port that the release has contacted.
+func unexpectedContacts(d *fixture.Deployment, provider *fixture.Kubo, ofRelease []fixture.Contact) []fixture.Contact {
+	var members []*fixture.Machine
+	for _, p := range d.Peers {
+		members = append(members, p.Machine)
+	}
+	allowed := slices.Concat(d.Internet.Servers, members, []*fixture.Machine{provider.Machine})
+	return slices.DeleteFunc(d.Internet.Contacts(members...), func(c fixture.Contact) bool {
+		return slices.ContainsFunc(allowed, func(m *fixture.Machine) bool { return m.Name == c.To }) ||
+			slices.ContainsFunc(ofRelease, func(old fixture.Contact) bool { return old.Addr == c.Addr })
+	})
+}
+
 // A public cluster that a release has set up gets no new listener and asks no router after an upgrade. Nor does a
 // peer that joins it afterwards.
 func TestUpgradeOpensNothing(t *testing.T) {
@@ -70,8 +84,11 @@ func TestUpgradeOpensNothing(t *testing.T) {
 	}})
 	upgraded, provider := d.Peers[0], d.Internet.StartProvider("provider")
 	before := listeners(t, upgraded)
+	upgraded.Stop()
+	ofRelease := d.Internet.Contacts(upgraded.Machine)
 	upgraded.Env = upgraded.Env[:len(upgraded.Env)-1]
-	upgraded.Restart()
+	upgraded.Start()
+	eventually(t, startTime, "the upgraded peer is ready", upgraded.REST.Ready)
 	d.NewPeer("joined").Join()
 	d.WaitHealthy()
 
@@ -85,10 +102,8 @@ func TestUpgradeOpensNothing(t *testing.T) {
 		if after := listeners(t, p); !slices.Equal(after, before) {
 			t.Errorf("%s listens on\n%v, and the release on\n%v", p.Name, after, before)
 		}
-		for _, c := range d.Internet.Contacts(p.Machine) {
-			if c.To == d.Internet.Router.Name || c.Addr.Port() == 53 {
-				t.Errorf("a new contact: %+v", c)
-			}
-		}
+	}
+	for _, c := range unexpectedContacts(d, provider, ofRelease) {
+		t.Errorf("a new contact: %+v", c)
 	}
 }
