@@ -202,4 +202,13 @@ func TestReachabilityBehindNAT(t *testing.T) {
 	root := cloud.Shell(`seq 100000 >file; cluster-ctl add -Q --wait --replication 1 --allocations ` + cloud.ID.String() + ` file`)
 	awaitAnnounced(t, d, root, []string{cloud.Shell(localIPFS + ` id -f '<id>'`)})
 	d.StartKubo("reader", "{}").Shell(`ipfs cat ` + root + ` | cmp - ../` + cloud.Name + `/file`)
+
+	// This node knows no address but the delegate, and has no connection yet.
+	client := d.StartKubo("client", `{"Bootstrap": [], "Routing": {"Type": "none"}, "Provide": {"Enabled": false}}`)
+	eventually(t, startTime, "an outsider dials the first delegate", func(ctx context.Context) error {
+		pause(ctx, 250*time.Millisecond)
+		delegate := cloud.Shell(`curl -fsS -u "$CLUSTER_CREDENTIALS" 'http://127.0.0.1:9097/pins?cid=` + root + `' | jq -er '.results[0].delegates[0]'`)
+		_, err := client.Try(ctx, "ipfs", "swarm", "connect", delegate)
+		return err
+	})
 }
