@@ -30,6 +30,7 @@ type rootRouter struct {
 	providers []peer.AddrInfo
 	missTime  time.Duration
 	misses    atomic.Int32
+	ended     atomic.Int32 // misses that were answered or abandoned
 }
 
 func (r *rootRouter) ServeHTTP(w http.ResponseWriter, request *http.Request) {
@@ -39,6 +40,7 @@ func (r *rootRouter) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		case <-time.After(r.missTime):
 		case <-request.Context().Done():
 		}
+		r.ended.Add(1)
 		http.NotFound(w, request)
 		return
 	}
@@ -124,6 +126,9 @@ func TestDeadContentDelaysNoOtherLookup(t *testing.T) {
 	}
 	if err := n.Fetch(ctx, dataPin(root), nil, nil, nil); err != nil {
 		t.Error(err)
+	}
+	if ended := router.ended.Load(); ended > 0 {
+		t.Errorf("the live pin finished after %d lookups of dead content had ended", ended)
 	}
 }
 
