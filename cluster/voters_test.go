@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -59,6 +60,36 @@ func TestRolesAndForce(t *testing.T) {
 	w.setState(2, api.PeerDown)
 	if err := w.cluster.RemovePeer(t.Context(), api.RemoveRequest{Peer: testPeer(1), Force: true}); err != nil || len(w.members) != 2 {
 		t.Errorf("a forced removal: %v", err)
+	}
+}
+
+// A leader that is cut off lacks the members that its successor has admitted, so its "not found" must not reach the client.
+func TestDeposedLeaderDeniesNoMember(t *testing.T) {
+	joined := testPeer(3)
+	for name, ask := range map[string]func(*world) error{
+		"remove": func(w *world) error {
+			return w.cluster.RemovePeer(w.t.Context(), api.RemoveRequest{Peer: joined, Force: true})
+		},
+		"set the role": func(w *world) error {
+			return w.cluster.SetRole(w.t.Context(), api.RoleRequest{Peer: joined, Role: api.RoleAuto})
+		},
+		"transfer": func(w *world) error { return w.cluster.TransferLeadership(w.t.Context(), joined) },
+		"drain": func(w *world) error {
+			_, err := w.cluster.Drain(caller.Self(w.t.Context()), api.DrainRequest{Peer: joined})
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, 4, nil)
+				all := w.members
+				w.members = all[:3]
+				w.deposed = func() { w.members = all }
+				if err := ask(w); err != nil {
+					t.Errorf("the peer was a member by then: %v", err)
+				}
+			})
+		})
 	}
 }
 

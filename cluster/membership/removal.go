@@ -21,7 +21,7 @@ import (
 func (c *Seats) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 	c.removing.Lock()
 	defer c.removing.Unlock()
-	members, member, err := c.findMember(req.Peer)
+	members, member, err := c.confirmedMember(ctx, req.Peer)
 	if err != nil {
 		return err
 	}

@@ -98,7 +98,7 @@ func (c *Seats) desiredRoles() map[peer.ID]api.Role {
 
 // SetRole stores and applies a member's desired role.
 func (c *Seats) SetRole(ctx context.Context, req api.RoleRequest) error {
-	members, member, err := c.findMember(req.Peer)
+	members, member, err := c.confirmedMember(ctx, req.Peer)
 	if err != nil {
 		return err
 	}
@@ -145,6 +145,13 @@ func (c *Seats) findMember(id peer.ID) ([]api.RaftMember, api.RaftMember, error)
 			"%s is not a peer of this cluster; 'cluster-ctl peers ls' lists them", id)
 	}
 	return members, members[i], nil
+}
+
+// confirmedMember is findMember for a client's request. It returns not_found only after a majority has confirmed
+// this leader, because a deposed leader lacks the members that its successor has admitted.
+func (c *Seats) confirmedMember(ctx context.Context, id peer.ID) ([]api.RaftMember, api.RaftMember, error) {
+	members, member, err := c.findMember(id)
+	return members, member, c.deps.Agreement.Certain(ctx, err)
 }
 
 // checkCanLead rejects a leadership transfer that would fail. Raft accepts no writes while it
@@ -204,6 +211,9 @@ func (c *Seats) stepDown(ctx context.Context, members []api.RaftMember) error {
 
 // TransferLeadership makes another voter the leader.
 func (c *Seats) TransferLeadership(ctx context.Context, to peer.ID) error {
+	if _, _, err := c.confirmedMember(ctx, to); err != nil {
+		return err
+	}
 	if err := c.progress.retryWhileNew(ctx, func() error { return c.checkCanLead(to) }); err != nil {
 		return err
 	}
