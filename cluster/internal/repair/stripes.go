@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -41,7 +42,12 @@ func (r *replicaSource) shardDue(pin api.Pin, lost losses) (margin int, due bool
 	}
 	// Nothing is gained by keeping a lost holder beside a complete one.
 	due = health.Urgent() || lost.live(pin) > 0 || !slices.ContainsFunc(pin.Allocations, inGrace)
-	return health.Margin(), due || health.Margin() == 0 && r.beingAdded(pin)
+	return health.Margin(), due || r.belowMinimum(pin, health) || health.Margin() == 0 && r.beingAdded(pin)
+}
+
+// belowMinimum reports whether a shard's stripe survives fewer losses than the minimum replication of its pin would.
+func (r *Repairer) belowMinimum(shard api.Pin, health layout.Survival) bool {
+	return health.Margin()+1 < owner.Of(r.State, shard).ReplicationFactorMin
 }
 
 // beingAdded reports whether the add that wrote a shard is still running. It waits until each stripe has a margin.

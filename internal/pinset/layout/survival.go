@@ -39,5 +39,5 @@ func (s Survival) Readable() bool { return s.Have >= s.Needed }
 func (s Survival) Margin() int { return max(0, s.Have-s.Needed) }
 
 // Urgent reports whether a code has no margin left, so that repair must not wait for lost holders to return. With one
-// parity shard it always waits, or every restart would move shards (INV-CALM).
+// parity shard the pin's minimum decides, as for two copies, or every restart would move shards (INV-CALM).
 func (s Survival) Urgent() bool { return s.Margin() == 0 && s.losses > 1 }

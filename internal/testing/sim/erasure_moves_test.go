@@ -162,6 +162,19 @@ func TestStripeMovesNothingInRestarts(t *testing.T) {
 	}
 }
 
+func TestStripeBelowItsMinimumIsRepairedAtOnce(t *testing.T) {
+	simulate(t, Options{Peers: 4, Configure: withDefaultGrace}, func(c *Cluster) {
+		dag := c.newMovedDAG()
+		c.WaitAllUp()
+		d := stripedDAG{dag.store(inSmallShards(api.PinOptions{Erasure: "2+1", ReplicationFactorMin: 2}))}
+		lost := c.ByID(d.shards()[0].Allocations[0])
+		crashAll(lost)
+		d.within(time.Minute, d.repaired)
+		c.Start(lost)
+		c.AwaitSettled()
+	})
+}
+
 func TestStripeMovesWhenAZoneIsLostAndReturns(t *testing.T) {
 	slow.Test(t)
 	zones := 0
