@@ -57,6 +57,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
 	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 	"github.com/holdfast-ipfs/holdfast/internal/util/fdlimit"
+	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/monitor"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
@@ -177,6 +178,7 @@ func New(opts Options) (*Daemon, error) {
 	if opts.Identity.ID == "" {
 		return nil, errors.New("the peer has no identity; create one with 'cluster-service init'")
 	}
+	opts.Logger = logging.WithUniqueKeys(opts.Logger) // a program that embeds the peer brings its own handler
 	logger := opts.Logger.With("peer", opts.Config.PeerName)
 	if !opts.Seams.simulated() {
 		opts.reserve = reserve.New(filepath.Join(opts.Dir, datadir.ReserveFile), diskmonitor.ReserveSize(opts.Config, opts.Dir), logger)

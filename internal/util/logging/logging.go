@@ -21,9 +21,9 @@ func ParseLevel(text string) slog.Level {
 func New(level slog.Leveler, format string, out io.Writer) *slog.Logger {
 	options := &slog.HandlerOptions{Level: level}
 	if format == "json" {
-		return slog.New(slog.NewJSONHandler(out, options))
+		return WithUniqueKeys(slog.New(slog.NewJSONHandler(out, options)))
 	}
-	return slog.New(slog.NewTextHandler(out, options))
+	return WithUniqueKeys(slog.New(slog.NewTextHandler(out, options)))
 }
 
 const (
