@@ -25,6 +25,7 @@ func (v *request) listPeers(ctx context.Context) ([]peerRow, error) {
 	ids, _, err := collect(v.client.Peers(ctx), 0, math.MaxInt)
 	rows := make([]peerRow, len(ids))
 	for i, id := range ids {
+		id.Alerts = slices.DeleteFunc(id.Alerts, api.RaisedByLeader) // they concern the cluster, and are on the overview
 		rows[i] = peerRow{ID: id, Name: cmp.Or(id.PeerName, shorten(id.ID.String()))}
 		if id.RepoBytes != nil && id.FreeBytes != nil {
 			rows[i].Used, rows[i].Capacity = *id.RepoBytes, *id.RepoBytes+*id.FreeBytes
@@ -128,7 +129,7 @@ func (v *request) peer() error {
 	})
 	data.Alerts.load(ctx, &parts, func(ctx context.Context) ([]api.Alert, error) {
 		alerts, err := v.client.Alerts(ctx)
-		return slices.DeleteFunc(alerts, func(a api.Alert) bool { return a.Peer != p.ID.ID || a.Tenant }), err
+		return slices.DeleteFunc(alerts, func(a api.Alert) bool { return a.Peer != p.ID.ID || a.Tenant || api.RaisedByLeader(a.Name) }), err
 	})
 	data.Disks.load(ctx, &parts, func(ctx context.Context) ([]api.Disk, error) {
 		peers, err := v.client.Disks(ctx, api.DiskRequest{Peer: p.ID.ID})

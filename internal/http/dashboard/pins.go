@@ -35,12 +35,16 @@ func newPinRow(info api.GlobalPinInfo, cursor string) pinRow {
 type pinSummary struct {
 	Status            badge
 	Complete, Holders int
-	Bytes             uint64 // size of a complete copy; 0 if unknown
+	Bytes             uint64           // size of a complete copy; 0 if unknown
+	Shards            *api.ShardStatus // nil unless the content is only in shards
 }
 
 func summarize(info api.GlobalPinInfo, now time.Time) pinSummary {
 	reports := copies.In(info)
 	s := pinSummary{Complete: reports.Complete, Bytes: reports.Size}
+	if reports.OnlyInShards() {
+		s.Shards = info.Sharding
+	}
 	s.Holders = reports.Count(func(h copies.Holder) bool { return h.Status != api.StatusUnpinned })
 	failing := reports.Any(func(h copies.Holder) bool { return h.Trusted().Match(api.StatusError | api.StatusUnexpectedlyUnpinned) })
 	if shards := info.Sharding; shards != nil && shards.State == api.ShardsStored && s.Complete > 0 && s.Complete < shards.Erasure.Copies() {
@@ -170,5 +174,25 @@ func (v *request) addStatuses(ctx context.Context, namespace string, rows []pinR
 	return infos.Err
 }
 
-// Copies returns the complete and the allocated copies, such as "1 of 2".
-func (s pinSummary) Copies() string { return fmt.Sprintf("%d of %d", s.Complete, s.Holders) }
+// Copies returns the complete and the allocated copies, such as "1 of 2". A coded pin has none, so it returns the code.
+func (s pinSummary) Copies() string {
+	if s.Shards != nil && s.Shards.Erasure != "" {
+		return string(s.Shards.Erasure) + " code"
+	}
+	return fmt.Sprintf("%d of %d", s.Complete, s.Holders)
+}
+
+// CopiesNote qualifies Copies for a pin of which no peer has a whole copy. It is empty for other pins.
+func (s pinSummary) CopiesNote() string {
+	switch {
+	case s.Shards == nil:
+		return ""
+	case s.Shards.Erasure == "":
+		return "in shards"
+	case s.Shards.Survives < 0:
+		return "unreadable"
+	case s.Shards.Survives == 0:
+		return "survives no failure"
+	}
+	return "survives " + count(uint64(s.Shards.Survives), "failure")
+}

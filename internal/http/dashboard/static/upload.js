@@ -53,6 +53,7 @@
     request.onerror = () => showFailure(row, 'Failed', 'The connection was lost, or a file could not be read.');
     request.onload = () => {
       const added = request.response?.querySelectorAll('#uploads li') ?? [];
+      (added[added.length - 1] ?? row).append(...request.response?.querySelectorAll('#warnings .callout') ?? []);
       if (request.status === 200 && added.length > 0) row.replaceWith(...added);
       else if (request.status === 401) showFailure(row, 'Failed', 'The session has ended. Log in again in another tab, and retry.');
       else showFailure(row, 'Failed', request.response?.querySelector('[role=alert], #error p')?.textContent ?? `Status ${request.status}`);
