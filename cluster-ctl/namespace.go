@@ -165,7 +165,7 @@ func namespaceRmCommand(p *program) *cli.Command {
 				return err
 			}
 			if before.Suspension.SitesOffline {
-				p.warn("its sites were offline, and are served again until their content is deleted; run 'cluster-ctl ipfs gc' now")
+				p.warn("the content of its offline sites is served by CID, and by peers of release 0.5 also by name, until 'cluster-ctl ipfs gc' deletes it")
 			}
 			return show.One(&p.Screen, map[string]string{"removed": name}, func(w io.Writer, _ map[string]string) {
 				fmt.Fprintf(w, "removed namespace %s\n", name)

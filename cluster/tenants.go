@@ -6,6 +6,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -94,9 +97,12 @@ func (c *Cluster) RemoveNamespace(ctx context.Context, name string, force bool) 
 // maxEmptyAttempts limits how often a forced removal unpins everything while new pins keep arriving.
 const maxEmptyAttempts = 10
 
-// emptyNamespace revokes the tokens of a namespace, removes its records and unpins its pins.
+// emptyNamespace revokes the tokens of a namespace, removes its records and unpins its pins. Offline sites stay so.
 func (c *Cluster) emptyNamespace(ctx context.Context, name string) error {
 	if err := c.agreement.Barrier(ctx); err != nil {
+		return err
+	}
+	if err := denyrules.NewSites(c.deps.State).KeepOffline(caller.OrSelf(ctx), records.NewTable(c, c.deps.State), name); err != nil {
 		return err
 	}
 	var tokens []string

@@ -33,7 +33,10 @@ type offlineSites struct {
 
 func (o offlineSites) NameOffline(name string) bool {
 	owned, err := o.names.Lookup(name)
-	return !errors.Is(err, api.ErrNotFound) && (err != nil || o.Offline(owned.Namespace))
+	if errors.Is(err, api.ErrNotFound) { // the last record of a removed name is valid for some time
+		return o.NameRemoved(name)
+	}
+	return err != nil || o.Offline(owned.Namespace)
 }
 
 // siteGateway returns the node's gateway, which serves the last complete version of the cluster's names.

@@ -21,18 +21,21 @@ var offlineKind = records.Kind[struct{}]{Name: managed.SitesOfflineKind, Limit: 
 
 const offlineName = "all"
 
-// Sites says whose sites the operator has taken offline. Like Checker, it keeps no copy of the pinset. If that
+// Sites says whose sites the operator has taken offline. Like Checker, it follows the pinset at once. If that
 // cannot be read, a site counts as offline.
 type Sites struct {
-	pinset *state.Pinset
-	marks  *presenceCache
+	pinset  *state.Pinset
+	marks   *presenceCache
+	removed *removedSites
 }
 
 // NewSites returns the Sites of a pinset.
-func NewSites(pinset *state.Pinset) Sites { return Sites{pinset, &presenceCache{}} }
+func NewSites(pinset *state.Pinset) Sites { return Sites{pinset, &presenceCache{}, &removedSites{}} }
 
 // InUse reports whether any site may be offline.
-func (s Sites) InUse() bool { return s.marks.has(s.pinset, offlineKind.Name, api.AllNamespaces) }
+func (s Sites) InUse() bool {
+	return s.marks.has(s.pinset, offlineKind.Name, api.AllNamespaces) || s.removed.exist(s.pinset)
+}
 
 // Offline reports whether the sites of a namespace are offline.
 func (s Sites) Offline(name string) bool {
@@ -53,7 +56,8 @@ func (s Sites) mark(namespace string) (state.Record, error) {
 	return s.pinset.Record(state.RecordKey{Kind: offlineKind.Name, Namespace: namespace, Name: offlineName})
 }
 
-// ContentOffline reports whether some of roots are pinned, and only by namespaces whose sites are offline.
+// ContentOffline reports whether some of roots are pinned, and only by namespaces whose sites are offline,
+// or were when those were removed.
 // Another namespace's trash does not count. A follow takes nothing offline, because the site's owner may have
 // pinned a directory above it.
 func (s Sites) ContentOffline(roots ...api.Cid) (offline bool) {
@@ -62,7 +66,7 @@ func (s Sites) ContentOffline(roots ...api.Cid) (offline bool) {
 		if other, exists := cidform.Other(root.Cid); exists {
 			forms = append(forms, other)
 		}
-		forms = append(forms, root.Cid)
+		forms, offline = append(forms, root.Cid), offline || s.removed.has(s.pinset, root.Hash())
 	}
 	for _, form := range forms {
 		switch pin, exists, err := s.pinset.Get(form); {
