@@ -9,6 +9,8 @@ type outputs struct {
 	memory *reservation
 	roots  []api.AddedOutput
 	held   []heldOutput
+
+	topLevel []string // the first entries of a wrapping directory
 }
 
 // heldOutput is a delayed output, with the number of roots that must be emitted before it.
@@ -25,7 +27,7 @@ func (o *outputs) root(root api.AddedOutput) error {
 // entry emits the output of a file or directory below a root, or delays it if an earlier root is
 // still waiting.
 func (o *outputs) entry(entry api.AddedOutput) error {
-	if len(o.roots) == 0 {
+	if o.noteTopLevel(entry); len(o.roots) == 0 {
 		return o.emit(entry)
 	}
 	o.held = append(o.held, heldOutput{entry, len(o.roots)})

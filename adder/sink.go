@@ -40,6 +40,7 @@ type sink struct {
 	fullAt   int    // the size at which it is sent
 	written  uint64 // total size of all batches
 	memory   *reservation
+	outputs  *outputs
 	meter    *meter // nil if the add is not charged to a namespace
 	recent   map[string]struct{}
 	older    map[string]struct{}
