@@ -25,7 +25,8 @@ func denyAddCommand(p *program) *cli.Command {
 		Usage:     "Block a reported CID, URL, name, domain or path, and show who stores it",
 		ArgsUsage: "ADDRESS",
 		Description: "Every peer stops serving and pinning the file or directory at ADDRESS, under any CID with the same hash. A name or " +
-			"domain without a path is denied too, whatever it points to later. The URL is never requested. Existing pins stay until " +
+			"domain, or a directory below one, is denied too, whatever it points to later. So is a directory's index.html, unless " +
+			"ADDRESS is a CID. The URL is never requested. Existing pins stay until " +
 			"'cluster-ctl deny unpin'. Adding a rule again changes its reason.\n\n" +
 			"Example:\n  cluster-ctl deny add --reason phishing 'hxxps://shop[.]example/login.html'",
 		Flags: []cli.Flag{
@@ -39,7 +40,8 @@ func denyAddCommand(p *program) *cli.Command {
 // denial is the result of 'deny add'. After a dry run it has no rules.
 type denial struct {
 	*api.DenyRule
-	NameRule   *api.DenyRule  `json:"name_rule,omitempty"`
+	NameRule *api.DenyRule `json:"name_rule,omitempty"`
+	directoryDenial
 	Target     api.DenyTarget `json:"target"`
 	Claims     []api.Claimant `json:"claims"`
 	Namespaces []string       `json:"namespaces"`
@@ -60,6 +62,14 @@ func (p *program) denyAddress(c *cli.Context, address reported.Address) (err err
 			return err
 		}
 	}
+	if !givenCid(c, address) {
+		d.directoryDenial = p.inspectDirectory(c.Context, d.Target)
+	}
+	if !dryRun {
+		if err := p.addDirectoryRules(c.Context, &d, c.String("reason")); err != nil {
+			return err
+		}
+	}
 	// A script that denies CIDs expects only the rule, and no delay even on a terminal.
 	quick := givenCid(c, address) && !dryRun
 	if quick && p.Width() == 0 {
@@ -68,6 +78,7 @@ func (p *program) denyAddress(c *cli.Context, address reported.Address) (err err
 	p.findCustomers(c.Context, &d, quick)
 	return show.One(&p.Screen, d, func(w io.Writer, d denial) {
 		d.writeRules(w)
+		d.directoryDenial.write(w, dryRun)
 		d.writeCustomers(w)
 	})
 }
@@ -98,21 +109,37 @@ func (p *program) addDenyRules(ctx context.Context, d *denial, reason string) er
 
 // findCustomers cannot fail the command, because the rules are in effect.
 func (p *program) findCustomers(ctx context.Context, d *denial, quick bool) {
-	search := claimSearch{p: p, target: d.Target, quick: quick, limit: denySearchTime}
 	d.Claims, d.Namespaces = []api.Claimant{}, append([]string{}, d.Target.Owners...)
 	if d.DenyRule == nil && d.NameRule != nil { // unrelated customers pin empty content
 		d.Complete = true
 		return
+	}
+	d.Complete = p.addClaims(ctx, d, claimSearch{p: p, target: d.Target, quick: quick, limit: denySearchTime})
+	if d.Page.Defined() { // other customers may have the same page in another directory
+		d.Complete = p.addClaims(ctx, d, claimSearch{p: p, target: api.DenyTarget{Cid: d.Page}, limit: denySearchTime}) && d.Complete
+	}
+	slices.Sort(d.Namespaces)
+	d.Namespaces = slices.Compact(d.Namespaces)
+}
+
+// addClaims adds the claims that a search finds and d lacks. It reports whether all pins were searched.
+func (p *program) addClaims(ctx context.Context, d *denial, search claimSearch) (complete bool) {
+	listed := map[api.Claimant]bool{}
+	for _, claim := range d.Claims {
+		claim.Contains, claim.Created = false, time.Time{}
+		listed[claim] = true
 	}
 	for claim, err := range search.claims(ctx) {
 		if err != nil {
 			p.Notef("cannot list all pins with this content: %v", err)
 			break
 		}
-		d.Claims, d.Namespaces = append(d.Claims, claim), append(d.Namespaces, claim.Namespace)
+		key := claim
+		if key.Contains, key.Created = false, (time.Time{}); !listed[key] {
+			d.Claims, d.Namespaces = append(d.Claims, claim), append(d.Namespaces, claim.Namespace)
+		}
 	}
-	slices.Sort(d.Namespaces)
-	d.Namespaces, d.Complete = slices.Compact(d.Namespaces), search.complete()
+	return search.complete()
 }
 
 func (d denial) writeRules(w io.Writer) {
@@ -143,6 +170,6 @@ func (d denial) writeCustomers(w io.Writer) {
 		fmt.Fprintln(w, "a rule blocks this content for all of them; check that it is not a harmless file that they share")
 	}
 	if !d.Complete {
-		fmt.Fprintf(w, "not all pins were searched; for the others, run: cluster-ctl deny claims --search %s\n", d.Target.Cid)
+		fmt.Fprintf(w, "not all pins were searched; for the others, run: cluster-ctl deny claims --search %s\n", cmp.Or(d.Page, d.Target.Cid))
 	}
 }

@@ -12,12 +12,14 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 )
 
 // denyingPeer has deny rules, and one page. Like release 0.4, it cannot search or deny names.
 type denyingPeer struct {
 	rules   map[api.Cid]*api.DenyRule
 	page    api.Cid
+	paths   map[string]api.Cid // if set, it resolves these instead, and can deny names
 	unpins  int
 	columns int
 }
@@ -25,7 +27,7 @@ type denyingPeer struct {
 func (d *denyingPeer) run(t *testing.T, args ...any) (code int, output string) {
 	mux, capabilities := http.NewServeMux(), api.Capabilities{}
 	handle := func(method, path string, serve func(*json.Encoder, api.Cid, *http.Request)) {
-		capabilities.Routes = append(capabilities.Routes, api.RouteCapability{Method: method, Path: path, Parameters: []string{"reason", "address"}})
+		capabilities.Routes = append(capabilities.Routes, api.RouteCapability{Method: method, Path: path, Parameters: []string{"reason", "address", "name"}})
 		mux.HandleFunc(method+" "+path, func(w http.ResponseWriter, r *http.Request) {
 			id, _ := api.ParseCid(r.PathValue("cid"))
 			serve(json.NewEncoder(w), id, r)
@@ -56,12 +58,36 @@ func (d *denyingPeer) run(t *testing.T, args ...any) (code int, output string) {
 			_ = w.Encode(api.DenyTarget{Path: api.Path(r.FormValue("address")), Cid: d.page})
 		})
 	}
+	if d.paths != nil {
+		handle("POST", "/deny-name", func(w *json.Encoder, _ api.Cid, r *http.Request) {
+			id := reported.RuleCid(r.FormValue("name"))
+			d.rules[id] = &api.DenyRule{Cid: id, Name: r.FormValue("name"), Reason: r.FormValue("reason")}
+			_ = w.Encode(d.rules[id])
+		})
+		capabilities.Routes = append(capabilities.Routes, api.RouteCapability{Method: "GET", Path: "/deny-target", Parameters: []string{"address"}})
+		mux.HandleFunc("GET /deny-target", d.resolve)
+	}
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	var out bytes.Buffer
 	p := &program{Screen: show.Screen{Out: &out, Err: &out, Columns: func() int { return d.columns }}}
 	code = p.run(t.Context(), append([]string{"cluster-ctl", "--host", server.URL}, strings.Fields(fmt.Sprintln(args...))...))
 	return code, out.String()
+}
+
+// resolve takes a CID with the path CID/ for a directory, and any other for a file.
+func (d *denyingPeer) resolve(w http.ResponseWriter, r *http.Request) {
+	address, _ := reported.Parse(r.FormValue("address"))
+	if id, found := d.paths[string(address.Path)]; found {
+		_ = json.NewEncoder(w).Encode(api.DenyTarget{Path: address.Path, Name: address.Name(), Cid: id})
+		return
+	}
+	code := api.CodeInvalid
+	if d.paths[strings.TrimSuffix(string(address.Path), "index.html")].Defined() {
+		code = api.CodeNotFound
+	}
+	w.WriteHeader(code.HTTPStatus())
+	fmt.Fprintf(w, `{"reason":%q,"message":"no such file"}`, code)
 }
 
 func TestDenyOfACidNeitherSearchesNorPrintsMore(t *testing.T) {

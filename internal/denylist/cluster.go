@@ -2,6 +2,7 @@ package denylist
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
@@ -48,13 +49,42 @@ func (l *Lists) clusterDenial(s subject, what func() string) error {
 	if s.hash == nil { // a key has a hash, and one written as Qm... cannot be told from a CID
 		s.hash = reported.RuleCid("/ipns/" + s.name).Hash()
 	}
-	switch denied, err := l.cluster.Denies(s.hash); {
+	if err := l.ruleDenial(s.hash, what); err != nil {
+		return err
+	}
+	return l.stripeDenial(s.hash, what)
+}
+
+// directoryDenial applies the cluster's rules for the directories of a name. path is clean, and relative to s.
+func (l *Lists) directoryDenial(s subject, path, what string) error {
+	if l.cluster == nil || s.space != "ipns" || path == "" || !l.cluster.HasRules() {
+		return nil
+	}
+	if s.hash != nil {
+		s.name = cid.NewCidV1(cid.Libp2pKey, s.hash).String()
+	}
+	dir, err := reported.ParseRuleName(s.name)
+	if err != nil {
+		return nil // no rule has an invalid name
+	}
+	segments := strings.SplitN(path, "/", reported.MaxRuleDepth+1)
+	for _, segment := range segments[:min(len(segments), reported.MaxRuleDepth)] {
+		dir += "/" + segment
+		if err := l.ruleDenial(reported.RuleCid(dir).Hash(), func() string { return what }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *Lists) ruleDenial(hash multihash.Multihash, what func() string) error {
+	switch denied, err := l.cluster.Denies(hash); {
 	case err != nil:
 		return &Denial{Status: http.StatusServiceUnavailable, What: what(), why: "the cluster's deny rules cannot be read; try another peer"}
 	case denied:
 		return &Denial{Status: http.StatusGone, What: what(), why: "it is on the cluster's denylist"}
 	}
-	return l.stripeDenial(s.hash, what)
+	return nil
 }
 
 // stripeDenial withholds the heads of stripes, for Lists that are Active. A head leads to the parity, from which a

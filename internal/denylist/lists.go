@@ -91,6 +91,9 @@ func (l *Lists) check(p string, tree bool) error {
 		return nil // an invalid CID names no content
 	}
 	rest := strings.Join(parts[3:], "/")
+	if err := l.directoryDenial(s, rest, p); err != nil {
+		return err
+	}
 	if err := l.deny(s, rest, func() string { return p }); err != nil || !tree {
 		return err
 	}

@@ -58,6 +58,7 @@ func TestAbuseReport(t *testing.T) {
 	s.Admin.Shell(prelude + `serves 410 $owned alice.test/
 		cluster-ctl namespace create carol; cluster-ctl namespace suspend carol --reason phishing --sites-offline
 		says 'ipfs gc' cluster-ctl namespace rm carol`)
+	s.changeAndRemoveSite(prelude)
 
 	s.Peers[1].Kill()
 	s.Admin.Shell(prelude + `fails 'incomplete.*unreadable: 1 ' cluster-ctl deny claims --strict "$alice/a/log in"; grep 'coded.*contains' out
@@ -66,6 +67,29 @@ func TestAbuseReport(t *testing.T) {
 	s.Peers[2].Kill()
 	s.Peers[2].Start()
 	s.Admin.Shell(prelude + `peers=` + s.Peers[2].IP + `; serves 410 ` + s.owned[0])
+}
+
+// changeAndRemoveSite checks that a page stays denied through a sync, and a site offline without its namespace.
+func (s *siteTest) changeAndRemoveSite(prelude string) {
+	prelude += `dave='cluster-ctl --namespace dave'
+		publish() { root=$($dave sync -Q dave --name www --publish www); serves 200 $name.ipns.dweb.test/; }
+		`
+	root := s.Admin.Shell(prelude + `cluster-ctl namespace create dave >out
+		name=$($dave --enc json name create www | jq -r '.name | ltrimstr("/ipns/")'); site=$name.ipns.dweb.test; echo $site >site
+		mkdir -p dave/signin dave/files; echo dave >dave/index.html; echo password >dave/signin/index.html; echo virus >dave/files/a.exe
+		publish
+		for dir in signin/ files; do says 'also denied /ipns/' cluster-ctl deny add --reason phishing https://$site/$dir; done
+		echo style | tee dave/signin/a.css >dave/files/b; cp dave/signin/index.html dave/moved.html
+		echo '/login /moved.html 200' >dave/_redirects; echo new >dave/new
+		publish; serves 200 $site/new
+		serves 410 $site/{signin,signin/,signin/index.html,moved.html,login,files/,files/a.exe} plain.test/ipfs/$root/signin/
+		for dir in signin files/; do cluster-ctl deny rm https://$site/$dir >out; done
+		serves 200 $site/{signin/,login,files/a.exe}
+		echo $root`)
+	s.dns.Store("dave.test", "/ipfs/"+root)
+	s.Admin.Shell(prelude + `serves 200 dave.test/
+		cluster-ctl namespace suspend dave --reason phishing --sites-offline; cluster-ctl namespace rm --force --yes dave
+		serves 410 dave.test/ $(cat site)/; serves 200 bob.test/`)
 }
 
 const denyReported = `deny='cluster-ctl deny add --reason complaint'

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 )
 
@@ -55,7 +56,10 @@ func (s *Service) Bindings() []operation.Binding {
 }
 
 func (s *Service) denyName(ctx context.Context, req ops.DenyNameRequest) (api.DenyRule, error) {
-	name, _ := api.ParseIPNSName(req.Name) // the declaration has checked it
+	name, err := reported.ParseRuleName(req.Name)
+	if err != nil {
+		return api.DenyRule{}, err
+	}
 	if err := s.refuseGateway(name); err != nil {
 		return api.DenyRule{}, err
 	}

@@ -95,13 +95,14 @@ type DenyNameRequest struct{ Name, Reason string }
 var DenyName = operation.Op[DenyNameRequest, api.DenyRule]{
 	Name: "Deny.AddName", Roles: operation.Members, Since: takedownsSince,
 	Method: "POST", Path: "/deny-name", Scope: api.ScopeAdmin, Audited: true, Strict: true,
-	Summary: "Stops every peer from serving an IPNS name or a domain, whatever it points to. Remove the rule by its cid.",
+	Summary: "Stops every peer from serving an IPNS name, a domain or a directory below one, whatever it points to. Remove the rule by its cid.",
 	Params: param.List[DenyNameRequest]{
-		param.Query("name", param.Text, func(r *DenyNameRequest) *string { return &r.Name }, "an IPNS key or a domain (required)"),
+		param.Query("name", param.Text, func(r *DenyNameRequest) *string { return &r.Name }, "an IPNS key or a domain, with or without a path (required)"),
 		param.Query("reason", param.Text, func(r *DenyNameRequest) *string { return &r.Reason }, "why; only administrators see it (required)"),
 	},
 	Validate: func(r DenyNameRequest) error {
-		_, err := api.ParseIPNSName(r.Name)
+		name, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(r.Name, "ipns://"), "/ipns/"), "/") // the handler checks the path
+		_, err := api.ParseIPNSName(name)
 		return cmp.Or(err, validateDenyReason(r.Reason))
 	},
 	Errors: Deny.Errors, Example: "name=shop.example&reason=phishing",

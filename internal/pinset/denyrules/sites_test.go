@@ -51,3 +51,24 @@ func TestSitesAreOfflineForOneSuspension(t *testing.T) {
 		t.Error("gateways still check each site")
 	}
 }
+
+func TestRuleForADirectoryOfANameCoversThePathsBelowIt(t *testing.T) {
+	const keyAsPeerID = "QmNnooDu7bfjPFoTZYxMNLWUQJyrVwtbZg5gBMjTezGAJN"
+	log := recordtest.NewLog(t)
+	name, err := api.ParseIPNSName(keyAsPeerID)
+	ok(t, err)
+	for _, dir := range []string{"/ipns/my-shop.example/a/sign in", name + "/signin"} {
+		_, err := NewStore(log.Table()).AddName(t.Context(), dir, "phishing", time.Unix(1e9, 0))
+		ok(t, err)
+	}
+	lists := (*denylist.Lists)(nil).With(NewChecker(log.Pinset))
+	for path, want := range map[string]bool{
+		"My-Shop.example./a/sign in": true, "my--shop-example/a/sign in/": true, "my-shop.example//a/./sign in/b/c.css": true,
+		"my-shop.example/a": false, "my-shop.example/a/sign in2": false, "my-shop.example/b/a/sign in": false, "other.example/a/sign in": false,
+		keyAsPeerID + "/signin/": true, name[len("/ipns/"):] + "/signin/a.css": true, keyAsPeerID: false,
+	} {
+		if err := lists.Path("/ipns/" + path); (statusOf(err) == http.StatusGone) != want {
+			t.Errorf("%s: %v", path, err)
+		}
+	}
+}

@@ -66,7 +66,7 @@ func (s Store) Add(ctx context.Context, c api.Cid, reason string, now time.Time)
 	return s.put(ctx, c, "", reason, now)
 }
 
-// AddName is like Add for a name in the form of api.ParseIPNSName.
+// AddName is like Add for a name in the form of reported.ParseRuleName.
 func (s Store) AddName(ctx context.Context, name, reason string, now time.Time) (api.DenyRule, error) {
 	return s.put(ctx, reported.RuleCid(name), name, reason, now)
 }
