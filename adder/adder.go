@@ -194,6 +194,7 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 		s.close()
 	}()
 	out := &outputs{emit: emit, memory: memory}
+	s.outputs = out
 	if err := store(ctx, upload, s, out); err != nil {
 		if !params.NoPin { // otherwise the meter has charged the blocks
 			a.deps.Unpinned.ChargeFailed(ctx, s.written-uint64(s.bytes), err)
@@ -349,7 +350,7 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 		result := new(api.PinResult)
 		pinned[root.Cid.Cid] = result
 		group.Go(func() error {
-			request := api.PinRequest{Cid: root.Cid, Options: s.pinOptions(root.Cid), Allocations: holders, Failed: s.failed(),
+			request := api.PinRequest{Cid: root.Cid, Options: s.namedPinOptions(root), Allocations: holders, Failed: s.failed(),
 				Written: max(s.written, 1), // the block of an empty file counts too
 				Size:    a.sizeOf(ctx, s, root, len(roots)), Keep: true, Affinity: s.affinity, Shards: s.sharding(root.Cid.Cid)}
 			if root.Missing != nil { // an ordinary pin: its holders stay from part to part, fetch the blocks, and measure them

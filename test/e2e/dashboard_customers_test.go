@@ -37,7 +37,7 @@ func (d dashboardTest) serveCustomers() {
 	admin := d.user("--basic-auth", "ann:correct-horse")
 	alice, token := d.newCustomer(admin, "alice")
 	bob, _ := d.newCustomer(admin, "bob")
-	dir := d.writeFiles(map[string]string{"Annual Report.txt": "a good year", "bob-report.txt": "a good year", "draft.txt": "draft", "site/index.html": "hello",
+	dir := d.writeFiles(map[string]string{"Annual Report.txt": "a good year", "bob-report.txt": "a good year", "site/index.html": "hello",
 		"contract.txt": "signed", "sharded.bin": strings.Repeat("sharded", 300_000), "coded.bin": strings.Repeat("coded", 300_000)})
 	add := func(as dashboardUser, file string, flags ...string) string {
 		return as(append(append([]string{"add", "-Q", "--wait"}, flags...), filepath.Join(dir, file))...)
@@ -58,7 +58,7 @@ func (d dashboardTest) serveCustomers() {
 	alice("name", "publish", "blog", add(alice, "site", "-r"))
 	add(alice, "contract.txt", "--name", "Lease")
 	add(alice, "contract.txt")
-	alice("pin", "rm", add(alice, "draft.txt"))
+	alice("pin", "rm", d.addThroughREST("alice", "draft.txt"))
 	add(alice, "sharded.bin", "--shard")
 	add(alice, "coded.bin", "--erasure", "2+1")
 
@@ -87,6 +87,14 @@ func (d dashboardTest) serveCustomers() {
 	d.open("/ui/", 200)
 }
 
+// addThroughREST uploads a file as curl does, with its name only in the form.
+func (d dashboardTest) addThroughREST(namespace, name string) (root string) {
+	form := fmt.Sprintf("--b\r\nContent-Disposition: form-data; name=file; filename=%q\r\n\r\ncontent\r\n--b--\r\n", name)
+	d.check(nil, d.rest.In(namespace).Add(d.t.Context(), strings.NewReader(form), "multipart/form-data; boundary=b", api.NewAddParams(),
+		func(out api.AddedOutput) error { root = out.Cid.String(); return nil }))
+	return root
+}
+
 func (d dashboardTest) browseAsCustomer() {
 	d.waitText("#stat-pins, #stat-trash, #stat-requests", "5\n1 more in the trash\n6 of 20")
 	d.inspect("customer-overview")
@@ -94,7 +102,11 @@ func (d dashboardTest) browseAsCustomer() {
 	d.waitText("td.lead bdi", "draft.txt")
 	d.open("/ui/pins", 200)
 	d.waitText("#results td.lead, #total", "coded.bin\nsharded.bin\nLease\nsite\nAnnual Report.txt\n5 pins")
+	d.waitText("#results td[data-label=Copies] small", "survives 1 failure\nin shards")
 	d.inspect("customer-pins")
+	d.open("/ui/usage", 200)
+	d.waitText("#traffic", "0 B of traffic")
+	d.inspect("customer-usage")
 	d.open("/ui/pins?q=bob", 200)
 	d.waitText("#no-results h2", "No pin matches")
 	d.fill("[name=q]", " rEPORT ")
