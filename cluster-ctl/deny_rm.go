@@ -34,7 +34,7 @@ func denyRmCommand(p *program) *cli.Command {
 			if isMutable(target.Path) { // a download link for a name
 				return p.allowSite(c, reported.Address{Path: target.Path})
 			}
-			return p.removeDenyRule(c.Context, api.DenyRule{Cid: target.Cid})
+			return p.allowDirectory(c.Context, target.Cid)
 		}),
 	}
 }
