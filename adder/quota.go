@@ -3,11 +3,13 @@ package adder
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/dustin/go-humanize"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/adderseam"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/held"
 )
 
 // quota checks an add against its namespace's quota as known on this peer, so that an upload that
@@ -19,6 +21,8 @@ type quota struct {
 	namespace string
 	pins      bool // the add pins its roots
 	car       bool // the upload may have blocks that its roots do not need
+
+	yielding atomic.Uint64 // pins that the leader would evict for this add
 }
 
 // quotaOf returns the quota of the caller, or nil if the add is not charged to a namespace.
@@ -51,7 +55,10 @@ func (q *quota) checkReplica(ctx context.Context, bytes uint64, roots int) error
 	if !ok {
 		return api.Errorf(api.CodeNotFound, "namespace %s does not exist; create it with 'cluster-ctl namespace create'", q.namespace)
 	}
-	if q.pins && n.Quota.MaxPins > 0 && n.Usage.Pins+uint64(roots) > n.Quota.MaxPins {
+	if err := q.countYielding(ctx, n, uint64(roots)); err != nil {
+		return err
+	}
+	if q.pins && n.Quota.MaxPins > 0 && n.Usage.Pins+uint64(roots) > n.Quota.MaxPins+q.yielding.Load() {
 		return api.Errorf(api.CodeOverQuota, "namespace %s has %d of its %d pins, and the upload needs %d more; "+
 			"nothing was pinned: unpin something, or have max-pins raised", n.Name, n.Usage.Pins, n.Quota.MaxPins, roots)
 	}
@@ -75,6 +82,16 @@ func (q *quota) checkReplica(ctx context.Context, bytes uint64, roots int) error
 	}
 	return api.Errorf(api.CodeOverQuota, "the upload needs at least %s, but namespace %s has %s left: %s; "+
 		"nothing was pinned: unpin something, or have max-bytes raised", formatBytes(bytes), n.Name, formatBytes(left), used)
+}
+
+// countYielding updates q.yielding if the roots do not fit with its last value, so that few blocks cost a listing.
+func (q *quota) countYielding(ctx context.Context, n api.Namespace, roots uint64) error {
+	if !q.pins || q.deps.Peer.Pinset == nil || n.Quota.MaxPins == 0 || n.Usage.Pins+roots <= n.Quota.MaxPins+q.yielding.Load() {
+		return nil
+	}
+	targets, err := held.EarlierTargets(ctx, q.deps.Peer.Pinset, n.Name)
+	q.yielding.Store(uint64(len(targets)))
+	return err
 }
 
 // formatBytes formats a size as "1.5 KiB (1536 bytes)", since the sizes in a quota error are often close.

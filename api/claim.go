@@ -22,6 +22,8 @@ type Claim struct {
 	Pending bool   // the size is not known yet, because no peer has all blocks
 	Bytes   uint64 // the size that counts toward the quota; provisional while Pending
 	Limit   uint64 // the largest size that the quota allows a pending claim; 0 means no limit
+	// Exempt is the part of Bytes that is neither billed nor counted toward the quota. Only the leader sets it.
+	Exempt uint64 `json:"-" codec:"-"`
 
 	// ReplacedBy, if defined, names the claim of the same namespace that replaces this one. This one is
 	// removed once the replacement is fully pinned or is itself removed.

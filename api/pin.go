@@ -188,6 +188,9 @@ type PinRequest struct {
 	// Replacing marks a new Claim whose caller is about to retire another on the same CID, so it may exceed
 	// MaxClaimsPerCid. Only peers set it, and older leaders ignore it.
 	Replacing bool `json:"-" codec:",omitempty"`
+	// Replaces names the request that the caller is about to retire in favour of this one, and whose place in max-pins
+	// and max-pending this one may take. Only peers set it, and older leaders ignore it.
+	Replaces *ClaimID `json:"-" codec:",omitempty"`
 	// Force allows the options to remove an existing pin's protection, expire it earlier or reduce its depth.
 	Force bool `json:",omitempty"`
 	// Keep merges Options into an existing pin instead of replacing it: unset options are preserved,

@@ -119,7 +119,7 @@ func TestQuotaDoesNotRefuseKeepingLess(t *testing.T) {
 		w.update("a", api.NamespaceChange{MaxBytes: new(uint64(500)), MaxPins: new(uint64(1))})
 		wantCode(t, "add", w.add("a", 1, 500), "")
 		w.pin("a", 1, api.PinOptions{ExpireAt: time.Now().Add(time.Minute)})
-		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Bytes: 1000})
+		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Bytes: 500})
 		w.pin("a", 1, api.PinOptions{})
 		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Bytes: 500})
 	})

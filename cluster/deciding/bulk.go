@@ -337,7 +337,7 @@ func (c *Pins) BulkChunk(ctx context.Context, lines []api.BulkLine) ([]api.BulkR
 	}
 	results, err := agreement.Ask(ctx, c.agreement, lines,
 		func(ctx context.Context, lines []api.BulkLine) ([]api.BulkResult, error) {
-			return attempt(c.decider.decideBulk(ctx, lines))
+			return attempt(c.decider.bulkWithRoom(ctx, lines))
 		},
 		func(ctx context.Context, leader peer.ID, lines []api.BulkLine) ([]api.BulkResult, error) {
 			return attempt(c.remote.Bulk(ctx, leader, lines))

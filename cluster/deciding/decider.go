@@ -83,6 +83,7 @@ type Decider struct {
 	sizes    *sizeCache
 	denied   *denyrules.Checker
 	locks    cidLocks
+	refused  cidLocks // by namespaceKey, for the writes that a quota has refused
 	creation creationClock
 	snapshot atomic.Pointer[peerSnapshot]
 
@@ -101,7 +102,7 @@ func (c *Decider) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, e
 	if err := req.Options.Validate(); err != nil {
 		return api.PinResult{}, err
 	}
-	return c.decidePin(ctx, req)
+	return c.pinWithRoom(ctx, req)
 }
 
 // Bulk applies one chunk of a bulk write.
@@ -114,7 +115,7 @@ func (c *Decider) Bulk(ctx context.Context, lines []api.BulkLine) ([]api.BulkRes
 			return nil, err
 		}
 	}
-	return c.decideBulk(ctx, lines)
+	return c.bulkWithRoom(ctx, lines)
 }
 
 // Allocate chooses the destinations for content that is being added through peer at.

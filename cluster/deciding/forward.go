@@ -63,7 +63,7 @@ func (c *Pins) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, erro
 		req.RequestID = agreement.NewRequestID()
 	}
 	req.By = c.caller(ctx)
-	result, err := agreement.Ask(ctx, c.agreement, req, c.decider.decidePin, c.remote.Pin)
+	result, err := agreement.Ask(ctx, c.agreement, req, c.decider.pinWithRoom, c.remote.Pin)
 	if err == nil {
 		c.agreement.SawWrite(result.Index)
 		result.Warning = strings.TrimSpace(result.Warning + " " + c.decider.resultWarning(&req, &result))

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/allowance"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/drain"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/expiry"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/meter"
@@ -176,8 +177,16 @@ func New(cfg Config, deps Deps) *Duties {
 		survey: &survival.Survey{Defaults: cfg.Defaults, Factors: current, Voters: deps.Voters, State: deps.State, Pins: deps.Pins,
 			Peers: deps.Peers, Statuses: deps.Statuses, Relocator: relocator},
 		expiry: &expiry.Expirer{State: deps.State, Agreement: deps.Agreement, Clock: deps.Clock, Logger: deps.Logger,
-			Claims: cmp.Or[Claims](deps.Claims, plainPins{&deps}), AuditRetention: cfg.AuditRetention},
+			Claims: cmp.Or[Claims](deps.Claims, plainPins{&deps}), AuditRetention: cfg.AuditRetention, Allowance: allowanceOver(deps)},
 	}
+}
+
+// allowanceOver returns nil without Deps.Claims.
+func allowanceOver(deps Deps) *allowance.Allowance {
+	if deps.Claims == nil {
+		return nil
+	}
+	return &allowance.Allowance{State: deps.State, Pins: deps.Pins, Claims: deps.Claims, Members: deps.Peers.Members, Wall: deps.Wall}
 }
 
 // noteSize returns the function with which statuses remembers the sizes of pins for placement, if it has one.

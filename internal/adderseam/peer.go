@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/held"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/scratch"
@@ -14,6 +15,7 @@ import (
 type Peer struct {
 	Cluster Cluster      // if set, it replaces Deps.Cluster
 	Scratch *scratch.Dir // takes large collections; may be nil
+	Pinset  held.Pinset  // has the pins that yield to an add at max-pins; may be nil
 }
 
 // Cluster has every method that an add needs to wait for its copies, replace failed holders, and have

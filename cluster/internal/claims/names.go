@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/held"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -16,7 +17,6 @@ import (
 const (
 	nameMetadataKey = "holdfast-name"
 	nameRecordKind  = "name"
-	namePinPrefix   = "name "
 )
 
 // WithoutNames returns the claims that are not those of IPNS names.
@@ -53,7 +53,7 @@ func inUse(pinset *state.Pinset, claim api.Claim) bool {
 // Lasting returns the claims without those of names' earlier targets, which expire by themselves and so do not
 // make an unpin harmless.
 func Lasting(all []api.Claim) []api.Claim {
-	return Without(all, func(claim *api.Claim) bool { return claim.ID.IsName() && !claim.Options.ExpireAt.IsZero() })
+	return Without(all, func(claim *api.Claim) bool { return held.IsEarlierTarget(*claim) })
 }
 
 // KeptByName describes the longest of the claims of IPNS names on one CID. There must be one.
@@ -64,7 +64,7 @@ func KeptByName(named []api.Claim) string {
 			last = claim.Options
 		}
 	}
-	label := strings.TrimPrefix(last.Name, namePinPrefix)
+	label := strings.TrimPrefix(last.Name, held.TargetPrefix)
 	if last.ExpireAt.IsZero() {
 		return "it is a target of the IPNS name " + label
 	}

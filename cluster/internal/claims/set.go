@@ -122,6 +122,7 @@ func (s Set) AsPin(claim api.Claim) api.Pin {
 // pin that is no longer on every peer is allocated to all members. A pin in whole copies that no claim needs
 // any more starts its conversion.
 func (s Set) Change(put, remove []api.Claim, members func() []peer.ID, now time.Time) state.ClaimCommand {
+	put = s.withExemptions(put, remove)
 	cmd := state.ClaimCommand{Cid: s.Cid.Cid, Expect: s.Pin.Revision, Put: s.asStored(put, remove), At: now}
 	for _, claim := range remove {
 		cmd.Delete = append(cmd.Delete, refOf(claim))

@@ -39,7 +39,9 @@ func Redirect(pinset *state.Pinset, claim api.Claim, next api.ClaimID, members f
 	if next == claim.ID {
 		next = api.ClaimID{}
 	}
-	return set.Change([]api.Claim{WithSuccessor(current, next)}, nil, members, now), true, nil
+	cmd := set.Change([]api.Claim{WithSuccessor(current, next)}, nil, members, now)
+	cmd.NoQuota = current.Exempt > 0 // a version that stays is charged again, even without room
+	return cmd, true, nil
 }
 
 // Successor is the claim that replaces another, with the revision of its pin.

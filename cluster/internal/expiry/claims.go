@@ -65,7 +65,11 @@ func (e *Expirer) housekeep(ctx context.Context) error {
 	if err := e.redateMaintenance(ctx, e.Clock.Agreed()); err != nil {
 		return err
 	}
-	return e.resumeUsage(ctx, e.Clock.Agreed()) // the time by which usage is counted; now omits a lone peer's jumps
+	err := e.resumeUsage(ctx, e.Clock.Agreed()) // the time by which usage is counted; now omits a lone peer's jumps
+	if err != nil || e.Allowance == nil {
+		return err
+	}
+	return e.Allowance.ApplyAll(ctx)
 }
 
 // resumeUsage rewinds the usage that a wrong clock has counted into the future.

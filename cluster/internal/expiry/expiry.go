@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/allowance"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -39,7 +40,8 @@ type Claims interface {
 // Expirer removes expired pins, claims, tokens and audit records on the leader.
 type Expirer struct {
 	Claims         Claims
-	AuditRetention time.Duration // audit records are kept for ever unless it is positive
+	Allowance      *allowance.Allowance // nil if there are only plain pins
+	AuditRetention time.Duration        // audit records are kept for ever unless it is positive
 
 	State     *state.Pinset
 	Agreement *agreement.Agreement

@@ -107,7 +107,7 @@ func (m *Meter) plan(b *batch, o *observation) error {
 	// A claim with a limit is charged together with a new revision of the pin, so that no concurrent write
 	// derives the pin from that limit afterwards.
 	limited := slices.ContainsFunc(o.claims, func(claim api.Claim) bool { return claim.Limit > 0 })
-	inTrash := slices.ContainsFunc(put, func(claim api.Claim) bool { return claim.Trashed != nil }) // SetSizesCommand skips these
+	inTrash := slices.ContainsFunc(cmd.Put, func(claim api.Claim) bool { return claim.Trashed != nil }) // SetSizesCommand skips these
 	if !complete || coded || cmd.Sharding != nil || limited || inTrash || cmd.Pin.MaxSize != set.Pin.MaxSize {
 		cmd.NoQuota = true
 		b.commands = append(b.commands, cmd.Encode())

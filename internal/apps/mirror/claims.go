@@ -128,7 +128,7 @@ func (s claimSet) charged(ctx context.Context) (bytes uint64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		bytes += claim.Bytes
+		bytes += claim.Bytes - claim.Exempt
 	}
 	return bytes, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/held"
 )
 
 // metaName is the metadata key of a target's pin. Its value is the IPNS name.
@@ -59,7 +60,7 @@ func (s claimSet) permanent(ctx context.Context) (cids []api.Cid, _ error) {
 
 // pin writes a permanent claim on c.
 func (s claimSet) pin(ctx context.Context, c api.Cid) error {
-	options := api.PinOptions{Name: "name " + s.of.Value.Label, Mode: api.ModeRecursive, Protect: true, Metadata: map[string]string{metaName: s.of.Name}}
+	options := api.PinOptions{Name: held.TargetPrefix + s.of.Value.Label, Mode: api.ModeRecursive, Protect: true, Metadata: map[string]string{metaName: s.of.Name}}
 	_, err := s.Cluster.Pin(ctx, api.PinRequest{Cid: c, Claim: s.key, Options: options, Force: true})
 	return err
 }

@@ -41,11 +41,36 @@ func (l *Leader) reserve(ctx context.Context, e entry, c api.Cid) error {
 	if err := reserveUntil(l.now().Add(grace)); err != nil {
 		return err
 	}
-	if err = claims.pin(ctx, c); isRefusal(err) {
+	if err = claims.pin(ctx, c); api.CodeOf(err) == api.CodeOverQuota && l.releaseUnfetched(ctx, e, c) {
+		err = claims.pin(ctx, c)
+	}
+	if isRefusal(err) {
 		_ = reserveUntil(time.Time{}) // otherwise the reservation times out
 	}
 	return err
 }
+
+// releaseUnfetched releases the superseded targets that are still without a copy, so that their claims can yield to
+// that on next. It reports whether it did.
+func (l *Leader) releaseUnfetched(ctx context.Context, e entry, next api.Cid) bool {
+	e, err := l.update(ctx, e, "", func(r *record) error {
+		before := len(r.Pending)
+		r.Pending = slices.DeleteFunc(r.Pending, func(target api.Path) bool {
+			if target == r.Path || !rootOf(target).Defined() || rootOf(target) == next {
+				return false
+			}
+			claim, _, _ := l.claimsOf(e).get(rootOf(target)) // after an error the target stays
+			return claim.Pending
+		})
+		if len(r.Pending) == before {
+			return errNoneUnfetched
+		}
+		return nil
+	})
+	return err == nil && l.release(ctx, e) == nil
+}
+
+var errNoneUnfetched = errors.New("the name has no superseded target without a copy")
 
 // release gives the claims that a name no longer needs an expiry, and then drops their holds.
 func (l *Leader) release(ctx context.Context, e entry) (failure error) {

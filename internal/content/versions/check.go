@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/held"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
@@ -111,7 +112,9 @@ func (s Service) checkQuota(ctx context.Context, size uint64, parts []api.Claim)
 		n.Usage.Pins -= min(n.Usage.Pins, 1)
 		n.Usage.Bytes -= min(n.Usage.Bytes, part.Bytes)
 	}
-	if n.Quota.MaxPins > 0 && n.Usage.Pins >= n.Quota.MaxPins {
+	if fits, err := held.FitsPin(ctx, s.Pinset, n, n.Usage.Pins); err != nil {
+		return err
+	} else if !fits {
 		return api.Errorf(api.CodeOverQuota, "namespace %s has %d of its %d pins, and the version needs one more; "+
 			"unpin something, purge the trash, or have max-pins raised", n.Name, n.Usage.Pins, n.Quota.MaxPins)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/held"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -155,7 +156,7 @@ func (t Table) Migrate(ctx context.Context) (failure error) {
 
 // checkMaxPins refuses a new record for whose claim the namespace's max-pins would have no room, so that the
 // quota bounds follows in either form.
-func (t Table) checkMaxPins(key state.RecordKey) error {
+func (t Table) checkMaxPins(ctx context.Context, key state.RecordKey) error {
 	namespace, _ := t.pinset.Namespace(key.Namespace)
 	if !HasClaimForm(key) || namespace.Quota.MaxPins == 0 {
 		return nil
@@ -168,8 +169,9 @@ func (t Table) checkMaxPins(key state.RecordKey) error {
 			}
 		}
 	}
-	if used < namespace.Quota.MaxPins {
-		return nil
+	namespace.Trash.Pins = 0 // used omits the trash
+	if fits, err := held.FitsPin(ctx, t.pinset, namespace, used); fits || err != nil {
+		return err
 	}
 	return api.Errorf(api.CodeOverQuota, "namespace %s has %d pins, follows and publications, and its quota is %d; remove some, or ask for a higher max-pins",
 		key.Namespace, used, namespace.Quota.MaxPins)

@@ -139,7 +139,7 @@ func (s Store[T]) write(ctx context.Context, current stored, value T, secret sta
 		err = state.Record{RecordKey: current.RecordKey, Value: text}.Validate()
 	}
 	if err == nil && current.revision() == 0 {
-		err = s.table.checkMaxPins(current.RecordKey)
+		err = s.table.checkMaxPins(ctx, current.RecordKey)
 	}
 	if err != nil {
 		return err

@@ -199,9 +199,10 @@ func (r *run) checkUsage(namespace string, usage api.NamespaceUsage) *Failure {
 }
 
 // bill returns the most or the least that claims cost. The target of a name and the version of a follow cost
-// nothing beside another claim.
+// nothing beside another claim, and a claim and its own entry in the trash cost as much as the larger.
 func (m *promises) bill(match func(claimID, claim) bool, most bool) (usage api.NamespaceUsage) {
 	targets, others := map[string]uint64{}, map[string]uint64{}
+	paid := map[claimID]uint64{}
 	for _, id := range m.ids(match) {
 		c := m.claims[id]
 		size := m.pool[id.item].size(c.direct && !(most && c.loose))
@@ -210,8 +211,9 @@ func (m *promises) bill(match func(claimID, claim) bool, most bool) (usage api.N
 		}
 		if id.is(byName) || id.is(byFollow) || id.is(byKeeping) {
 			targets[id.item] = max(targets[id.item], size)
-		} else {
-			others[id.item] += size
+		} else if pin := id.inTrash(false); size > paid[pin] {
+			others[id.item] += size - paid[pin]
+			paid[pin] = size
 		}
 		if !id.trashed {
 			usage.Pins++

@@ -31,6 +31,22 @@ func IsTarget(claim *statepb.Claim, version uint32) bool {
 	return IsTargetKey(claim.GetKey(), version) && !InTrash(claim)
 }
 
+// A stored claim has in Bytes only what it is charged, so the state machine of every release counts the same. The
+// rest of its size is in Limit, which has no other use once the claim is complete. The tag tells that from the
+// limit that the claim had while it was pending.
+const (
+	exemptTag = 0xa5 << 56
+	maxExempt = 1<<56 - 1
+)
+
+// Exempt returns the part of a claim's size that is not in its Bytes.
+func Exempt(claim *statepb.Claim) uint64 {
+	if claim.Pending || claim.Limit&^maxExempt != exemptTag {
+		return 0
+	}
+	return claim.Limit & maxExempt
+}
+
 // OwnCharge returns the bytes that a claim, which may be nil, adds to its namespace whatever other claims there are.
 func OwnCharge(claim *statepb.Claim, version uint32) uint64 {
 	if IsTarget(claim, version) {

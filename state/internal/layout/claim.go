@@ -23,6 +23,9 @@ func ClaimToProto(c api.Claim) *statepb.Claim {
 		Options: PinToProto(api.Pin{PinOptions: c.Options, Inherited: c.Inherited, Timestamp: c.Created}),
 		Pending: c.Pending, Bytes: c.Bytes, Limit: c.Limit, Trashed: trashedToProto(c.Trashed), Form: []byte(c.Form),
 	}
+	if exempt := min(c.Exempt, c.Bytes, maxExempt); exempt > 0 && !c.Pending {
+		out.Bytes, out.Limit = c.Bytes-exempt, exemptTag|exempt
+	}
 	if c.ReplacedBy.Defined() {
 		out.ReplacedBy = append(c.ReplacedBy.Cid.Bytes(), c.ReplacedBy.Key...)
 		out.Fallback = c.Fallback
@@ -40,6 +43,9 @@ func ClaimFromProto(c cid.Cid, in *statepb.Claim) (api.Claim, error) {
 		Namespace: string(in.Namespace), ID: api.ClaimID{Cid: options.Cid, Key: string(in.Key)}, Creator: string(in.Creator),
 		Options: options.PinOptions, Inherited: options.Inherited, Created: options.Timestamp, Form: api.Form(in.Form),
 		Pending: in.Pending, Bytes: in.Bytes, Limit: in.Limit, Fallback: in.Fallback, Trashed: trashedFromProto(in.Trashed),
+	}
+	if out.Exempt = Exempt(in); out.Exempt > 0 {
+		out.Bytes, out.Limit = in.Bytes+out.Exempt, 0
 	}
 	if len(in.ReplacedBy) > 0 {
 		size, by, err := cid.CidFromBytes(in.ReplacedBy)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
@@ -56,7 +57,7 @@ func (s *Selection) allCharges(fn func(api.SizedPin) (bool, error)) error {
 }
 
 func raiseCharge(pin *api.SizedPin, claim *statepb.Claim) {
-	if !claim.Pending && (pin.Bytes == nil || claim.Bytes > *pin.Bytes) {
-		pin.Bytes = new(claim.Bytes)
+	if size := claim.Bytes + layout.Exempt(claim); !claim.Pending && (pin.Bytes == nil || size > *pin.Bytes) {
+		pin.Bytes = new(size)
 	}
 }
