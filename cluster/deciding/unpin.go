@@ -37,6 +37,7 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinRes
 		return c.unchanged(ctx, req)
 	}
 	if err == nil {
+		c.logNoRoom(ctx, c.afterReplacement(ctx, req))
 		result.Warning = c.namedWarning(req.By, result.Pin)
 	} else if req.Claim == nil && req.After == nil {
 		err = c.explainNamed(req.By, req.Cid, err)

@@ -123,6 +123,21 @@ func testReplace(t *testing.T, peers []Peer) {
 	}
 }
 
+// Requests that never got their content leave room for the next, even in the smallest quota.
+func testReplaceAbsent(t *testing.T, peers []Peer) {
+	c := newTenant(t, peers[1], "absent", api.NamespaceChange{MaxPins: new(uint64(1)), MaxPending: new(uint64(1))})
+	last := c.pinning(202, "POST", "", pinBody(rawCid(t, multihash.SHA2_256, 10), "site"))
+	for key := range uint64(4) {
+		last = c.pinning(202, "POST", "/"+last.RequestID, pinBody(rawCid(t, multihash.SHA2_256, 11+key), "site"))
+	}
+	last = c.pinning(202, "POST", "/"+last.RequestID, pinBody(rawCid(t, multihash.IDENTITY, 20), "site"))
+	c.wantRequests(anyStatus, last.RequestID)
+	eventually(t, "only the last request counts", func() bool {
+		usage := must(c.Namespace(t.Context(), "absent"))(t).Usage
+		return usage.Pins == 1 && usage.Pending == 0
+	})
+}
+
 // Paging by created returns each request once, with the exact count.
 func testRequestPages(t *testing.T, peers []Peer) {
 	c := newTenant(t, peers[0], "pages", api.NamespaceChange{})

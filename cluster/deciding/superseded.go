@@ -1,0 +1,27 @@
+package deciding
+
+import (
+	"context"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// afterReplacement frees the quota of the claims on a CID that were just marked as replaced.
+func (c *Decider) afterReplacement(ctx context.Context, req api.UnpinRequest) error {
+	namespace, _ := c.deps.State.Namespace(req.By.In())
+	if req.After == nil || req.Withdraw || namespace.Name == api.DefaultNamespace {
+		return nil
+	}
+	own, err := c.deps.State.ClaimsOf(namespace.Name, req.Cid.Cid)
+	room, limited := namespace.BytesLeft()
+	for _, claim := range own {
+		switch {
+		case err != nil:
+		case isSupersededRequest(claim):
+			err = c.dropUnfetched(ctx, claim, false)
+		case claim.ReplacedBy.Defined() && limited && claim.Bytes > room:
+			err = c.allowance().Apply(ctx, namespace.Name)
+		}
+	}
+	return err
+}

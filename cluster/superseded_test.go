@@ -1,0 +1,70 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// INV-REPLACE: the stored version outlasts the requests that never got their content.
+func TestSupersededRequestsGo(t *testing.T) {
+	for name, quota := range map[string]api.NamespaceChange{
+		"max-pending 3": {MaxPending: new(uint64(3))},
+		"max-pending 1": {MaxPending: new(uint64(1))},
+		"max-pins 3":    {MaxPins: new(uint64(3))},
+		"max-pins 1":    {MaxPins: new(uint64(1))},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+				defer w.lead()()
+				w.update("a", quota)
+				w.provide(1, 100)
+				w.write("a", api.PinRequest{Cid: testCid(1), Claim: requestKey})
+				time.Sleep(time.Second)
+				for i := 2; i <= 10; i++ {
+					if err := w.replaceRequest(i-1, i); err != nil {
+						t.Fatalf("request %d: %v", i, err)
+					}
+				}
+				time.Sleep(time.Second)
+				w.wantPinned(1, 10)
+				w.provide(11, 200)
+				wantCode(t, "stored content", w.replaceRequest(10, 11), "")
+				time.Sleep(time.Minute)
+				w.wantPinned(11)
+			})
+		})
+	}
+}
+
+// INV-REPLACE: a version that waits for a slow holder is never evicted, and is free as far as the allowance goes.
+func TestVersionsThatWaitForCopiesAreFree(t *testing.T) {
+	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+		w.maxBytes("a", 250)
+		replace := func(i int) error {
+			err := w.add("a", i, 100)
+			if err == nil {
+				w.remove("a", api.UnpinRequest{Cid: testCid(i - 1), After: &api.ClaimID{Cid: testCid(i)}, Fallback: true})
+			}
+			return err
+		}
+		wantCode(t, "first version", w.add("a", 1, 100), "")
+		for i := 2; i <= 4; i++ {
+			wantCode(t, "next version", replace(i), "")
+		}
+		wantCode(t, "a version beyond the allowance", replace(5), api.CodeOverQuota)
+		w.wantPinned(1, 2, 3, 4)
+		w.wantUsage("a", api.NamespaceUsage{Pins: 4, Bytes: 200})
+
+		w.holdersSay(api.PinInfoShort{Status: api.StatusPinning}, api.PinInfoShort{Status: api.StatusPinning})
+		w.unpin("a", 2)
+		w.unpin("a", 3)
+		wantCode(t, "filling the quota", w.add("a", 6, 150), "")
+		defer w.lead()()
+		time.Sleep(time.Second)
+		if first := w.claim("a", 1); first.ReplacedBy.Defined() || w.usage("a").Bytes != 350 {
+			t.Errorf("without its successor, the first version is %+v, and the usage %+v", first, w.usage("a"))
+		}
+	})
+}
