@@ -208,10 +208,6 @@ func (r *run) store(ctx context.Context) error {
 	}
 	if api.CodeOf(err) == api.CodeOverQuota && r.result.Previous.Defined() {
 		r.warn("the quota must hold the new version in full beside the previous one, however little has changed")
-		if r.namePins {
-			r.warn(fmt.Sprintf("the earlier targets of %s also count until their records expire; remove them with 'cluster-ctl pin rm --force', "+
-				"or shorten that time with 'cluster-ctl name publish --lifetime'", r.Publish))
-		}
 	}
 	return err
 }
