@@ -246,7 +246,7 @@ func (r *reader) checkMemory(e *entry) error {
 // fields lists the known JSON fields other than pin options. Unknown fields, such as those of a
 // later release, are ignored with a warning.
 var fields = []string{"cid", "type", "allocations", "max_depth", "reference", "timestamp", "revision",
-	"namespace", "claim", "sharding", "shard_of", "stripe", pinlist.KeyClaims, pinlist.KeyExportBegins, pinlist.KeyExportEnds}
+	"namespace", "claim", "sharding", "shard_of", "stripe", "sync_times", pinlist.KeyClaims, pinlist.KeyExportBegins, pinlist.KeyExportEnds}
 
 func isKnownField(name string) bool {
 	return slices.Contains(fields, name) || slices.ContainsFunc(api.Options, func(o *api.Option) bool { return o.Key == name })
@@ -262,6 +262,9 @@ func (r *reader) decodeLine(e *entry) (api.Pin, []api.Claim, error) {
 		pin.Namespace = ""
 	}
 	claims, err := e.tenant.parseClaims(pin)
+	if err == nil && len(claims) == 0 {
+		err = e.tenant.SyncTimes.putBack("", &pin.PinOptions)
+	}
 	return pin, claims, err
 }
 

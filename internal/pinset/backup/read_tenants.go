@@ -16,6 +16,7 @@ type tenantFields struct {
 	Namespace string          `json:"namespace"`
 	Claim     json.RawMessage `json:"claim"`
 	Claims    json.RawMessage `json:"claims"`
+	SyncTimes syncTimes       `json:"sync_times"`
 }
 
 // parseTenant parses a line if it is a namespace, a token or a record, and reports whether it is.
@@ -55,7 +56,10 @@ func (f tenantFields) parseClaims(pin api.Pin) ([]api.Claim, error) {
 	}
 	claims := make([]api.Claim, len(list))
 	for i, fields := range list {
-		if claims[i], err = fields.claimOn(pin, namespace); err != nil {
+		if claims[i], err = fields.claimOn(pin, namespace); err == nil {
+			err = f.SyncTimes.putBack(fields.Key, &claims[i].Options)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

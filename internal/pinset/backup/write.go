@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -56,7 +57,9 @@ func (w *Writer) WriteRecord(record Record) error {
 		return w.writePin(pinLine{Pin: record.Pin})
 	case len(record.Claims) == 0:
 		w.Pins++
-		return w.writePin(pinLine{Pin: record.Pin})
+		line := pinLine{Pin: record.Pin}
+		line.Metadata = line.SyncTimes.take("", line.Metadata)
+		return w.writePin(line)
 	}
 	w.Pins += uint64(len(record.Claims))
 	own, separate := splitClaims(record.Claims)
@@ -77,6 +80,7 @@ func (w *Writer) WriteRecord(record Record) error {
 		fields.Trashed = trashed
 		line := pinLine{Pin: claimPin(claim, record.Pin), Claim: &fields}
 		line.Type, line.Namespace = pinlist.TypeClaim, claim.Namespace
+		line.Metadata = line.SyncTimes.take(claim.ID.Key, line.Metadata)
 		if err := w.writePin(line); err != nil {
 			return err
 		}
@@ -89,11 +93,17 @@ type pinLine struct {
 	api.Pin
 	Claim  *claimFields    `json:"claim,omitempty"`
 	Claims json.RawMessage `json:"claims,omitempty"`
+
+	SyncTimes syncTimes `json:"sync_times,omitempty"`
 }
 
 // defaultLine merges the default namespace's claims on a CID into one pin line that lists them,
 // because importers that do not know claims accept each CID only once.
 func defaultLine(claims []api.Claim, placed api.Pin) (line pinLine, err error) {
+	claims = slices.Clone(claims)
+	for i := range claims {
+		claims[i].Options.Metadata = line.SyncTimes.take(claims[i].ID.Key, claims[i].Options.Metadata)
+	}
 	merged := claims[len(claims)-1]
 	merged.Options, _ = api.MergeClaims(claims)
 	list := make([]claimFields, len(claims))
