@@ -56,6 +56,7 @@ type Keeper struct {
 	logger *slog.Logger
 
 	mistake string // why Dir is probably not what the operator meant, or ""
+	off     bool   // nothing is written, because Dir may contain a password, which logs and reports would show
 	created time.Time
 
 	mu      sync.Mutex
@@ -73,21 +74,24 @@ func NewKeeper(config KeeperConfig, source Source, fs vfs.FS, logger *slog.Logge
 	if !filepath.IsAbs(config.Dir) {
 		k.config.Dir, k.mistake = filepath.Join(config.DataDir, config.Dir), mistakeIn(config.Dir)
 	}
-	if k.mistake != "" {
+	if k.off = k.mistake != "" && strings.ContainsAny(config.Dir, "@?"); k.off {
+		k.mistake = "no backups are written: " + k.mistake
 		logger.Error("pinset backups are off", "detail", k.mistake)
+	} else if k.mistake != "" {
+		k.mistake = "the backups are written inside the data directory: " + k.mistake
+		logger.Warn("pinset backups are not in the intended place", "detail", k.mistake)
 	}
 	return k, nil
 }
 
-// mistakeIn explains a relative path that was meant to lead out of the data directory. Nothing is written to it.
+// mistakeIn explains a relative path that was meant to lead out of the data directory.
 // It does not quote the path, since a URL may contain a password.
 func mistakeIn(dir string) string {
-	const effect = ", so no backups are written; "
 	switch first, _, _ := strings.Cut(dir, "/"); {
 	case strings.HasPrefix(first, "~"), strings.HasPrefix(first, "$"):
-		return "~ and variables are not expanded in backup.folder" + effect + "give the full path"
+		return "~ and variables are not expanded in backup.folder; give the full path"
 	case strings.Contains(first, ":"):
-		return "backup.folder cannot be a URL or a remote path" + effect +
+		return "backup.folder cannot be a URL or a remote path; " +
 			"give the full path of a directory, or use 'cluster-ctl backup schedule set' for a bucket"
 	}
 	return ""
@@ -105,7 +109,7 @@ const (
 // Run writes a backup whenever the last one is an interval old, until ctx is done. Failures are
 // logged and retried; they do not stop the peer.
 func (k *Keeper) Run(ctx context.Context) error {
-	if k.mistake != "" { // Report has it
+	if k.off { // Report has it
 		<-ctx.Done()
 		return nil
 	}
@@ -173,7 +177,7 @@ func (k *Keeper) untilDue(now time.Time) (time.Duration, error) {
 // Backup writes a backup unless the pinset is unchanged since the newest one. Once it has verified
 // the new file, it prunes old backups.
 func (k *Keeper) Backup(ctx context.Context, now time.Time) error {
-	if k.mistake != "" {
+	if k.off {
 		return errors.New(k.mistake)
 	}
 	files, err := k.list(now)

@@ -506,7 +506,7 @@ func TestBackupNoticesTenants(t *testing.T) {
 	}
 }
 
-// A folder that was not meant to be in the data directory is reported, and not written to.
+// A folder that was not meant to be in the data directory is reported. It is written to unless it may contain a password.
 func TestReportOfMistakenFolder(t *testing.T) {
 	for _, c := range []struct{ dir, path, want string }{
 		{"s3://key:hunter2@bucket/x", "/data/s3:/key:hunter2@bucket/x", "backup schedule set"},
@@ -523,7 +523,8 @@ func TestReportOfMistakenFolder(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = k.Backup(t.Context(), time.Now())
-		if names, _ := fs.List(c.path); (len(names) == 1) != (c.want == "") || (err == nil) != (c.want == "") {
+		written := !strings.Contains(c.dir, "hunter2")
+		if names, _ := fs.List(c.path); (len(names) == 1) != written || (err == nil) != written {
 			t.Errorf("%s has %v: %v", c.path, names, err)
 		}
 		r, fine := k.Report(), c.want == ""
