@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	pinlayout "github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -99,6 +100,7 @@ func (i *Importer) chooseForm(e *backup.Entry) {
 	default:
 		form := i.formToBuild(saved)
 		e.Pin.Sharding = newLayout(api.ShardsBuilding, form.ShardSize, form.Erasure)
+		e.Pin.Sharding.Layout = pinlayout.NewImportedID()
 	}
 }
 

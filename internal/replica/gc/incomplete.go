@@ -163,7 +163,7 @@ func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[ci
 		if infos[c].HasCopy() && (len(in.pins)-in.stalled >= maxWithCopy || !awaitsSecondCopy(checker, pin, infos[c])) {
 			continue
 		}
-		e.unlinked = layout.Of(pin).ShardsMayHaveAll()
+		e.unlinked = layout.Of(pin).MayNeedUnlinkedBlocks()
 		if checker.update(e, pin, infos[c]); e.stalled {
 			if in.stalled == maxStalled {
 				continue
