@@ -26,6 +26,7 @@ type item struct {
 	options api.PinOptions // satisfy all claims, as far as placement and depth go
 	isTree  bool           // it is the MFS of a peer
 	sharded bool           // it is sharded in the snapshot
+	code    api.Erasure    // of its shards
 	extent  archive.Extent
 	problem *api.Error // why it will not become complete
 	awaited uint64     // its pins and claims that were stored with their content
@@ -54,7 +55,9 @@ func itemsOf(batch *importer.Lines) (items []*item, others *importer.Lines, _ er
 			options, _ = api.MergeClaims([]api.Claim{{Options: it.options}, {Options: options}})
 		}
 		it.isTree = it.isTree || api.Pin{PinOptions: optionsOf(record)}.IsFiles()
-		it.sharded = it.sharded || record.Pin.Sharding != nil
+		if saved := record.Pin.Sharding; saved != nil {
+			it.sharded, it.code = true, saved.Erasure
+		}
 		options.Name, options.Metadata = "", nil
 		it.options = options
 		it.lines.AddText(line.Text)

@@ -43,6 +43,7 @@ type Cluster interface {
 	RestoreRecords(context.Context, []byte) (api.RestoreResult, error)
 	RestoreContent(context.Context, io.Reader) (api.RestoreResult, error)
 	RestoreSecrets(context.Context, []byte) (api.RestoreResult, error)
+	Peers(context.Context) iter.Seq2[api.ID, error]
 	StatusAll(context.Context, api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error]
 }
 
@@ -58,6 +59,7 @@ type Options struct {
 	ExtendExpiry              time.Duration  // if not 0, no restored pin expires sooner, even if it has expired
 	Now                       time.Time      // the cluster's time, by which pins expire; if zero, this machine's
 	DryRun                    bool
+	DistinctBytes             uint64        // of the snapshot, with each block once; 0 if unknown
 	WaitTimeout               time.Duration // 0 means no limit
 	Drill                     bool          // leave out what acts outside the cluster: names, publications and webhooks
 	TakeOver                  bool          // names override the records of the original cluster
@@ -87,6 +89,7 @@ type Summary struct {
 
 	Standby int               `json:"standby_names,omitempty"` // names that do not override the records of the original cluster
 	Changes []importer.Change `json:"changes,omitempty"`
+	Space   *Space            `json:"space,omitempty"` // only in a dry run
 }
 
 // ErrWaitTimeout means that Options.WaitTimeout has expired.
@@ -138,6 +141,8 @@ func (r *run) restore(ctx context.Context) (err error) {
 	if r.DryRun {
 		imported.Log, imported.AfterPins = io.Discard, nil
 		r.summary.Secrets += len(r.secrets.Records) + len(r.secrets.Webhooks)
+		r.summary.Space = r.readSpace(ctx)
+		defer r.warnOfSpace()
 		return imported.Apply(ctx)
 	}
 	if err := imported.Apply(ctx); err != nil {

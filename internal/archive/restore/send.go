@@ -29,7 +29,14 @@ func (r *run) restoreGroup(ctx context.Context, g *group) (result api.RestoreRes
 	case g.complete:
 		result, err = r.sendRecords(ctx, g.lines())
 	case r.DryRun:
-		r.update(func() { r.summary.Bytes += g.bytes })
+		r.update(func() {
+			r.summary.Bytes += g.bytes
+			if space := r.summary.Space; space != nil {
+				for _, it := range g.items {
+					space.add(it)
+				}
+			}
+		})
 	default:
 		result, err = r.sendContent(ctx, g)
 	}

@@ -149,7 +149,7 @@ func (b *backedUp) testCluster(t *testing.T) {
 		"<nil>":            {RestoreTokens: true, Identities: keys, DryRun: true},
 	} {
 		summary, _, err := b.restore(t, all, options)
-		if !strings.Contains(fmt.Sprint(err), want) || err == nil && (summary.Pinned != 5 || summary.Bytes == 0 || summary.Secrets != 2) {
+		if !strings.Contains(fmt.Sprint(err), want) || err == nil && (summary.Pinned != 5 || summary.Bytes == 0 || summary.Secrets != 2 || summary.Space.Needed == 0) {
 			t.Errorf("got %+v, %v; want %s", summary, err, want)
 		}
 	}
