@@ -28,7 +28,7 @@ func backupRestoreCommand(p *program) *cli.Command {
 		ArgsUsage: "[SNAPSHOT]",
 		Description: "SNAPSHOT is an ID from 'backup ls'; the default is the latest, if all are of one cluster. The global flag --namespace restores only that namespace. " +
 			"A restore removes nothing: it adds pins with their content, and waits until they are pinned. Existing pins keep their options. " +
-			"It first lists what was withdrawn or changed since the snapshot, and stops if that needs --keep-changes or --revert. " +
+			"It first lists what was withdrawn or changed since the snapshot. What was withdrawn stays so, unless you give --revert. " +
 			"To resume, run it again.\n\n" +
 			"A pin that is incomplete or corrupt in the snapshot, denied, or without a place does not stop the others. " +
 			"It is named, and the exit code is 4.\n\n" + targetHelp + "\n\nExample:\n" +
@@ -144,7 +144,7 @@ func (p *program) backupRestore(c *cli.Context) error {
 		all, _ := opened.Snapshots(c.Context) // only for a hint
 		p.warn(omittedSecrets(snapshot, all))
 	}
-	options.Now = p.now(c)
+	options.Now, options.DistinctBytes = p.now(c), snapshot.Bytes
 	summary, err := restore.Run(c.Context, reader, p.cluster.In(api.AllNamespaces), options)
 	display.bar.Close()
 	if errors.Is(err, restore.ErrWaitTimeout) {

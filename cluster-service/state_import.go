@@ -28,8 +28,8 @@ func stateImportCommand(p program) *cli.Command {
 			"To resume an interrupted import, run the command again.\n\n" +
 			"An existing pin keeps its holders. A JSON object replaces its options; other formats leave it unchanged. Holders " +
 			"named in the file that are not cluster members are replaced.\n\n" +
-			"The import first lists what was withdrawn or changed since an export, and stops if that needs --keep-changes or --revert. " +
-			"A pin that has changed since loses nothing to its saved options.\n\n" +
+			"The import first lists what was withdrawn or changed since an export. Unless you give --revert, what was withdrawn stays so, " +
+			"and a pin that has changed since loses nothing to its saved options, not even its name or metadata.\n\n" +
 			"An export also restores its namespaces and its API tokens. If a cluster that " +
 			"has already run lacks some of these tokens, choose --restore-tokens or --skip-tokens. With --namespace, only that " +
 			"namespace of the export is imported; a file that has only pins of the default namespace goes into it. An import may " +

@@ -31,9 +31,8 @@ type Outcome string
 
 // The outcomes.
 const (
-	Undecided Outcome = "choose" // the import does not begin
-	Kept      Outcome = "keep"   // the cluster stays as it is
-	Reverted  Outcome = "revert" // the cluster gets the saved state
+	Kept     Outcome = "keep"   // the cluster stays as it is
+	Reverted Outcome = "revert" // the cluster gets the saved state
 )
 
 // Change is something that was withdrawn or changed since the input was written.
@@ -43,6 +42,8 @@ type Change struct {
 	Name      string  `json:"name,omitempty"`
 	Detail    string  `json:"detail"`
 	Outcome   Outcome `json:"outcome"`
+
+	publishes bool // reverting it makes private pins public, before Replace removes anything
 }
 
 func (c Change) subject() string {
@@ -68,7 +69,7 @@ type Choices struct {
 // The usage of the flags for Choices.
 const (
 	RevertUsage      = "undo the listed changes of these comma-separated `KINDS`: namespace, settings, pin, deny, follow, publication, name, webhook, or all"
-	KeepChangesUsage = "leave what was withdrawn or changed since as it is, except the kinds of --revert"
+	KeepChangesUsage = "leave every listed change as it is, except the kinds of --revert; by default, those are undone that take nothing away, such as a lowered quota"
 )
 
 // ParseChoices reads the flags --revert and --keep-changes.
@@ -90,14 +91,15 @@ func ParseChoices(revert []string, keepChanges bool) (Choices, error) {
 
 // decide adds a change to the plan, and reports whether the cluster keeps it. Its Outcome applies without a choice.
 func (i *Importer) decide(c Change) (kept bool) {
-	publishes := c.Kind == publicationKind || c.Kind == pinKind && c.Outcome == Undecided // before Replace removes anything
 	switch {
 	case slices.Contains(i.Revert, c.Kind):
 		c.Outcome = Reverted
 	case i.KeepChanges:
 		c.Outcome = Kept
-	case i.Replace && !publishes:
+	case i.Replace && !c.publishes:
 		c.Outcome = Reverted
+	case c.Outcome == Kept:
+		i.keptKinds = append(i.keptKinds, c.Kind)
 	}
 	i.changes = append(i.changes, c)
 	return c.Outcome == Kept
@@ -106,22 +108,17 @@ func (i *Importer) decide(c Change) (kept bool) {
 // Changes returns what Plan has found to be withdrawn or changed.
 func (i *Importer) Changes() []Change { return i.changes }
 
-// showChanges prints the changes, and fails if one needs a choice.
-func (i *Importer) showChanges() error {
+// showChanges prints the changes, and warns of those that stay although the user has not asked for that.
+func (i *Importer) showChanges() {
 	if len(i.changes) == 0 {
-		return nil
+		return
 	}
-	var kinds, subjects []string
 	fmt.Fprintf(i.Log, "Changed since the %s was written (see --keep-changes and --revert):\n", i.source())
 	for _, c := range i.changes {
 		fmt.Fprintf(i.Log, "  %-6s  %s: %s\n", c.Outcome, c.subject(), c.Detail)
-		if c.Outcome == Undecided {
-			kinds, subjects = append(kinds, c.Kind), append(subjects, c.subject())
-		}
 	}
-	if slices.Sort(kinds); len(kinds) == 0 {
-		return nil
+	if kinds := slices.Compact(slices.Sorted(slices.Values(i.keptKinds))); len(kinds) > 0 {
+		fmt.Fprintf(i.Log, "warning: the %s leaves the changes marked \"keep\" as they are; to get the saved state back, repeat it with --revert %s\n",
+			i.action(), strings.Join(kinds, ","))
 	}
-	return fmt.Errorf("the %s would undo changes to %s; use --keep-changes to leave them as they are, or --revert %s to undo them",
-		i.action(), listNames(subjects), strings.Join(slices.Compact(kinds), ","))
 }

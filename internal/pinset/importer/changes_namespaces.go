@@ -12,7 +12,10 @@ import (
 // chooseNamespaces takes the namespaces that were removed, and stay so, out of the import.
 func (i *Importer) chooseNamespaces() {
 	for _, saved := range i.tenants.Namespaces {
-		change := Change{Kind: namespaceKind, Namespace: saved.Name, Detail: i.present.withdrawal(namespaceKey(saved.Name)), Outcome: Undecided}
+		change := Change{Kind: namespaceKind, Namespace: saved.Name, Detail: i.present.withdrawal(namespaceKey(saved.Name)), Outcome: Kept}
+		if i.present.olderPeer { // otherwise a restore into a new cluster would skip every customer
+			change.Outcome = Reverted
+		}
 		switch _, exists := i.present.namespaces[saved.Name]; {
 		case exists || change.Detail == "":
 		case i.Into != "": // naming it is the choice
@@ -26,13 +29,13 @@ func (i *Importer) chooseNamespaces() {
 }
 
 // chooseSettings reports whether a namespace gets its saved settings. Those that restrict it, or that remove a
-// safeguard, need a choice.
+// safeguard, come back only on request.
 func (i *Importer) chooseSettings(now, saved backup.Namespace) (reverts bool) {
 	change := Change{Kind: settingsKind, Namespace: saved.Name, Outcome: Reverted}
 	var details []string
-	add := func(needsChoice bool, detail string) {
-		if details = append(details, detail); needsChoice {
-			change.Outcome = Undecided
+	add := func(takesAway bool, detail string) {
+		if details = append(details, detail); takesAway {
+			change.Outcome = Kept
 		}
 	}
 	limit := func(name string, from, to uint64) {

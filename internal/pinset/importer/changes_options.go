@@ -86,6 +86,8 @@ func (i *Importer) joinPins(ctx context.Context, each func(now, saved api.Claim)
 			if now, exists := present[claimKey(cmp.Or(i.Into, namespaceOf(e)), saved.ID)]; exists {
 				now.Form, saved.Form = cmp.Or(now.Form, promise.FormOf(record.Pin.Sharding)), cmp.Or(saved.Form, promise.FormOf(e.Pin.Sharding))
 				each(*now, saved)
+			} else {
+				i.noteTrashedForms(record, e)
 			}
 			following, err, more := next()
 			if e = following; err != nil || !more {

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 )
 
-// listedByRestore returns the changes in the plan of a restore, which must need no choice.
+// listedByRestore returns the changes in the plan of a restore.
 func listedByRestore(t *testing.T, saved, has []backup.Record, options Options) []Change {
 	t.Helper()
 	var file bytes.Buffer

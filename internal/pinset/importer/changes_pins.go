@@ -44,17 +44,19 @@ func (t terms) copies() *api.PinOptions {
 	return &api.PinOptions{ReplicationFactorMin: int(t.min), ReplicationFactorMax: int(t.max)}
 }
 
-// wouldLose reports whether a claim would lose something to its saved options. If a primary claim still has its
+// describeLoss says what a claim would lose to its saved options, or returns "". If a primary claim still has its
 // saved time, other labels or factors come from an edit of the file.
-func (i *Importer) wouldLose(now, saved terms) bool {
+func (i *Importer) describeLoss(now, saved terms) string {
 	switch {
 	case saved.replaced && !now.replaced, !saved.mode.Covers(now.mode), saved.expires != 0 && (now.expires == 0 || saved.expires < now.expires):
-		return true
-	case now.isPrimary && now.created == saved.created:
-		return false
+		return "would lose time or depth to its saved options"
+	case now.isPrimary && now.created == saved.created, now.created < saved.created:
+	case i.Rules.Change == nil && reduction.FewerCopies(saved.copies(), now.copies()):
+		return "would lose replicas to its saved options"
+	case now.isPrimary && now.labels != saved.labels:
+		return "has another name or other metadata"
 	}
-	return now.created >= saved.created && (now.isPrimary && now.labels != saved.labels ||
-		i.Rules.Change == nil && reduction.FewerCopies(saved.copies(), now.copies()))
+	return ""
 }
 
 // overwritesPins reports whether the input has old options for pins that may exist. A restore leaves these alone,
@@ -81,30 +83,43 @@ func (i *Importer) choosePins() error {
 		return nil
 	}
 	defer func() { i.presentTerms = nil }()
-	return i.decidePins(i.keptPins, func(e backup.Entry, _ string) (Outcome, string) {
+	return i.decidePins(i.keptPins, func(e backup.Entry, _ string) Change {
 		now, exists := i.presentTerms[keyOf(e)]
-		switch saved := termsOf(claimOf(e)); {
+		saved := termsOf(claimOf(e))
+		switch loss := i.describeLoss(now, saved); {
 		case !exists:
-		case i.wouldLose(now, saved):
-			return Kept, "would lose time, depth, replicas, a name or metadata to its saved options"
+		case loss != "":
+			return Change{Outcome: Kept, Detail: loss}
 		case now.created > saved.created && (now.expires != saved.expires || now.mode != saved.mode || now.min != saved.min || now.max != saved.max):
-			return Reverted, "has an earlier expiry, less depth or fewer replicas"
+			return Change{Outcome: Reverted, Detail: "has an earlier expiry, less depth or fewer replicas"}
 		}
-		return "", ""
+		return Change{}
 	})
 }
 
-// decidePins makes one change of the pins that have the same namespace and result of classify, unless that is empty.
-// It adds those that the cluster keeps as they are to kept, with their namespace in the input.
-func (i *Importer) decidePins(kept map[entryKey]string, classify func(e backup.Entry, target string) (_ Outcome, detail string)) error {
+// decidePins decides about the changes of groupPins. It adds the pins that the cluster keeps as they are to kept, with
+// their namespace in the input.
+func (i *Importer) decidePins(kept map[entryKey]string, classify func(e backup.Entry, target string) Change) error {
+	return i.groupPins(classify, func(c Change, pins []entryKey) {
+		if i.decide(c) {
+			for _, key := range pins {
+				kept[key], _ = i.scope.sourceOf(c.Namespace)
+			}
+		}
+	})
+}
+
+// groupPins makes one change of the pins that have the same namespace and result of classify, unless that has no Outcome.
+func (i *Importer) groupPins(classify func(e backup.Entry, target string) Change, each func(Change, []entryKey)) error {
 	var changes []Change
 	keys, first := map[Change][]entryKey{}, map[Change]api.Cid{}
 	err := i.readPins(func(e backup.Entry) {
 		if !i.scope.selects(namespaceOf(e)) || i.omits(e) {
 			return
 		}
-		c := Change{Kind: pinKind, Namespace: cmp.Or(i.Into, namespaceOf(e))}
-		if c.Outcome, c.Detail = classify(e, c.Namespace); c.Outcome == "" {
+		target := cmp.Or(i.Into, namespaceOf(e))
+		c := classify(e, target)
+		if c.Kind, c.Namespace = pinKind, target; c.Outcome == "" {
 			return
 		}
 		if keys[c] = append(keys[c], keyOf(e)); len(keys[c]) == 1 {
@@ -116,11 +131,7 @@ func (i *Importer) decidePins(kept map[entryKey]string, classify func(e backup.E
 		if c.Name = first[c].String(); len(pins) > 1 {
 			c.Detail += fmt.Sprintf(" (and %d more)", len(pins)-1)
 		}
-		if i.decide(c) {
-			for _, key := range pins {
-				kept[key], _ = i.scope.sourceOf(c.Namespace)
-			}
-		}
+		each(c, pins)
 	}
 	return err
 }

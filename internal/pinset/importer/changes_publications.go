@@ -72,15 +72,15 @@ func (i *Importer) chooseWithdrawnPins(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return i.decidePins(i.omittedPins, func(e backup.Entry, target string) (Outcome, string) {
+	return i.decidePins(i.omittedPins, func(e backup.Entry, target string) Change {
 		switch _, isPart := partOf(e); {
 		case denied[string(e.Pin.Cid.Hash())]:
-			return Kept, "is denied"
+			return Change{Outcome: Kept, Detail: "is denied"}
 		case isPart || !published[target] || claims[claimKey(target, claimOf(e).ID)] != "":
-			return "", ""
+			return Change{}
 		case i.keepsRecord(publicationKey(target)) || i.Rules.Part:
-			return Reverted, "was removed from the published pinset"
+			return Change{Outcome: Reverted, Detail: "was removed from the published pinset"}
 		}
-		return Undecided, "was removed while the pinset was private, and would now be published"
+		return Change{Outcome: Kept, Detail: "was removed while the pinset was private, and would now be published", publishes: true}
 	})
 }

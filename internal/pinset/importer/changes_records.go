@@ -85,7 +85,8 @@ func (i *Importer) chooseRecords() {
 
 // keepsMissing reports whether a record that the cluster lacks stays missing.
 func (i *Importer) keepsMissing(change Change, saved state.Record) bool {
-	change.Detail, change.Outcome = i.present.withdrawal(saved.RecordKey), Undecided
+	change.Detail, change.Outcome = i.present.withdrawal(saved.RecordKey), Kept
+	change.publishes = saved.Kind == publicationKind
 	switch {
 	case !slices.Contains(ChangeKinds(), saved.Kind):
 		return false
@@ -95,12 +96,11 @@ func (i *Importer) keepsMissing(change Change, saved state.Record) bool {
 		return false
 	case saved.Kind == publicationKind:
 		change.Detail += "; it would make public all pins of the namespace, also the newer ones"
-	case saved.Kind == denyKind && change.Detail == mayBeRemoved && !i.present.olderPeer: // in doubt, content stays denied
-		change.Outcome = Reverted
-		i.changes = append(i.changes, change)
-		return false
-	case saved.Kind == denyKind && change.Detail == wasRemoved && (i.Into != "" || i.Only != nil):
-		change.Outcome = Kept // the user has asked for pins, not for the rules of the cluster
+	case saved.Kind == denyKind && change.Detail == mayBeRemoved: // in doubt, content stays denied
+		if change.Outcome = Reverted; !i.present.olderPeer {
+			i.changes = append(i.changes, change)
+			return false
+		}
 	}
 	kept := i.decide(change)
 	if !kept && saved.Kind == followKind && !i.Replace {

@@ -66,7 +66,7 @@ func TestSitesGoOfflineOnlyWithTheSavedSuspension(t *testing.T) {
 	}{
 		"a new cluster":        {offline, nil, "namespace sites_offline|namespace sites_offline|namespace sites_offline"},
 		"a resumed import":     {offline, offline[:1], "sites_offline|sites_offline|sites_offline"},
-		"no longer suspended":  {offline, all{acme(0)}, "stops||namespace sites_offline"},
+		"no longer suspended":  {offline, all{acme(0)}, "||namespace sites_offline"},
 		"suspended again":      {offline, all{suspendedAcme(0, time.Hour)}, "||"},
 		"with another quota":   {offline, all{suspendedAcme(5, time.Hour)}, "namespace||namespace"},
 		"saved after a resume": {all{acme(0), offlineMark()}, offline[:1], "||"},

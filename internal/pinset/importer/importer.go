@@ -338,7 +338,7 @@ func (i *Importer) readSelected(rules backup.Rules, each func(backup.Entry) erro
 func (i *Importer) store(ctx context.Context) error {
 	out := newSender(ctx, i.pinset.Import, importConcurrency, i.Progress)
 	out.maxPins = cmp.Or(i.BatchPins, out.maxPins)
-	var present uint64
+	var present, kept uint64
 	var replaced, detached []backup.Record
 	summary, err := i.read(nil, func(e backup.Entry) error {
 		switch {
@@ -355,7 +355,7 @@ func (i *Importer) store(ctx context.Context) error {
 			}
 		}
 		if isAmong(e, i.keptPins) {
-			present++
+			present, kept = present+1, kept+1
 			return nil
 		} else if i.omits(e) {
 			return nil
@@ -387,6 +387,9 @@ func (i *Importer) store(ctx context.Context) error {
 	stored, present := sum.Changed+last.Changed, present+sum.Unchanged+last.Unchanged
 	if !i.Snapshot { // a restore has its own summary
 		fmt.Fprintf(i.Log, "imported %d of %d pins: %d stored, %d already present\n", stored+present, i.scope.total(), stored, present)
+	}
+	if kept > 0 && !i.KeepChanges {
+		fmt.Fprintf(i.Log, "%d of those present keep options that differ from the file; --revert pin restores the saved ones\n", kept)
 	}
 	if err != nil {
 		return i.errIncomplete(err)

@@ -124,6 +124,10 @@ func defaultToken(id string, hash byte) api.StoredToken {
 	return api.StoredToken{Token: api.Token{ID: id, Namespace: api.DefaultNamespace}, Hash: [32]byte{hash}}
 }
 
+func (tokenHolder) Dump(context.Context, string, func(uint64) error, func(backup.Record) error) ([]string, error) {
+	return nil, nil
+}
+
 func (tokenHolder) Tenants(context.Context) (TenantsResult, error) {
 	return TenantsResult{Supported: true, Tenants: backup.Tenants{Tokens: []api.StoredToken{defaultToken("kept", 1)}}}, nil
 }

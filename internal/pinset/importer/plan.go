@@ -2,7 +2,6 @@ package importer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
@@ -13,11 +12,13 @@ import (
 type plan struct {
 	present   present
 	changes   []Change
+	keptKinds []string // of the changes that stay only because the user made no choice
 	additions []string // for the user, one for each kind of record
 
 	omitted      map[state.RecordKey]bool // saved records and secrets that are left out
 	presentTerms map[entryKey]terms       // of the claims that the input has too
 	keptPins     map[entryKey]string      // those of them that keep their options
+	presentForms map[entryKey]presentForm // by pinKey; see noteForm
 	omittedPins  map[entryKey]string      // those that stay withdrawn; see decidePins
 	revived      map[state.RecordKey]bool // follows that were removed and come back, and the entriesKey of each
 	hasOtherPins map[string]bool          // see findOtherPins
@@ -25,14 +26,15 @@ type plan struct {
 }
 
 // Plan compares the input with the pinset to import into, prints the result, and changes nothing. It fails if
-// a change or a token needs a choice (INV-RESTORE).
+// a token needs a choice (INV-RESTORE).
 func (i *Importer) Plan(ctx context.Context, pinset Pinset) error {
 	i.pinset = pinset
 	i.plan = plan{omitted: map[state.RecordKey]bool{}, presentTerms: map[entryKey]terms{}, keptPins: map[entryKey]string{},
-		omittedPins: map[entryKey]string{}, revived: map[state.RecordKey]bool{}, hasOtherPins: map[string]bool{}}
+		omittedPins: map[entryKey]string{}, revived: map[state.RecordKey]bool{}, hasOtherPins: map[string]bool{},
+		presentForms: map[entryKey]presentForm{}}
 	current, err := i.planTenants(ctx)
 	i.noteOpenAccess(current)
-	if err == nil && (i.Replace || len(i.listed)+len(i.revived) > 0 || i.overwritesPins()) {
+	if err == nil && (!i.Snapshot || len(i.revived) > 0) {
 		err = i.compare(ctx)
 	}
 	if err == nil {
@@ -45,7 +47,11 @@ func (i *Importer) Plan(ctx context.Context, pinset Pinset) error {
 		err = i.listChangedPins(ctx)
 	}
 	if err == nil {
-		err = errors.Join(i.showChanges(), i.planTokens(current))
+		err = i.listKeptForms()
+	}
+	if err == nil {
+		i.showChanges()
+		err = i.planTokens(current)
 	}
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -23,11 +24,15 @@ type liveCluster struct {
 	Pinset
 	has     []backup.Record
 	history History
+	older   bool // it tells no history
 	sent    []string
 }
 
 func (c *liveCluster) Tenants(context.Context) (TenantsResult, error) {
 	result := TenantsResult{Supported: true, CommandVersion: api.PromisesSince, History: &c.history}
+	if c.older {
+		result.History = nil
+	}
 	for _, record := range c.has {
 		result.Add(record)
 	}
@@ -68,7 +73,7 @@ func (c *liveCluster) Import(_ context.Context, lines *Lines) (ImportResult, err
 	return ImportResult{}, nil
 }
 
-// outcomeOf imports an export of saved, and returns what the cluster is sent, or "stops".
+// outcomeOf imports an export of saved, and returns what the cluster is sent.
 func (c liveCluster) outcomeOf(t *testing.T, saved []backup.Record, options Options) string {
 	var file bytes.Buffer
 	must := func(err error) {
@@ -82,14 +87,10 @@ func (c liveCluster) outcomeOf(t *testing.T, saved []backup.Record, options Opti
 		must(w.WriteRecord(record))
 	}
 	must(w.End())
-	options.Log, options.Rules.Memory = io.Discard, backup.NewMemory()
+	options.Log, options.Rules.Memory = cmp.Or(options.Log, io.Discard), backup.NewMemory()
 	i := New(bytes.NewReader(file.Bytes()), options)
 	must(i.Check())
-	err := i.Plan(t.Context(), &c)
-	if err != nil && len(c.sent) == 0 && slices.ContainsFunc(i.Changes(), func(c Change) bool { return c.Outcome == Undecided }) {
-		return "stops"
-	}
-	must(err)
+	must(i.Plan(t.Context(), &c))
 	must(i.Apply(t.Context()))
 	return strings.Join(c.sent, " ")
 }
@@ -132,19 +133,19 @@ func TestChangesSinceTheExport(t *testing.T) {
 	}{
 		"a new cluster":        {published, nil, never, "", "namespace pin publication|namespace pin publication|namespace pin publication"},
 		"a resumed import":     {published, all{a}, never, "", "pin publication|pin publication|pin publication"},
-		"unpublished":          {published, all{a}, removed("publication", "acme", "pinset"), "", "stops||pin publication"},
-		"an expired audit log": {published, all{a}, History{}, "", "stops||pin publication"},
-		"newer private pins":   {published, all{a, claimIn("", nil)}, never, "", "stops||pin publication"},
+		"unpublished":          {published, all{a}, removed("publication", "acme", "pinset"), "", "||pin publication"},
+		"an expired audit log": {published, all{a}, History{}, "", "||pin publication"},
+		"newer private pins":   {published, all{a, claimIn("", nil)}, never, "", "||pin publication"},
 		"only saved pins":      {append(published, claimIn("", nil)), all{a, claimIn("", nil)}, never, "", "pin pin publication|pin pin publication|pin pin publication"},
-		"published since":      {all{a, claimIn("", nil)}, published, never, "", "stops||pin"},
+		"published since":      {all{a, claimIn("", nil)}, published, never, "", "||pin"},
 		"a public pin is gone": {append(published, claimIn("", nil)), published, never, "", "pin pin publication|pin publication|pin pin publication"},
 		"a takedown":           {all{a, claimIn("", nil)}, denied, never, "", "||pin"},
 		"a rule in doubt":      {denied, all{a}, History{}, "", "deny|deny|deny"},
-		"a removed namespace":  {published, nil, removed("namespace", "acme", ""), "", "stops||namespace pin publication"},
+		"a removed namespace":  {published, nil, removed("namespace", "acme", ""), "", "||namespace pin publication"},
 		"a named namespace":    {all{a}, nil, removed("namespace", "acme", ""), "acme", "namespace|namespace|namespace"},
-		"a raised quota":       {all{a}, all{acme(0)}, never, "", "stops||namespace"},
+		"a raised quota":       {all{a}, all{acme(0)}, never, "", "||namespace"},
 		"a lowered quota":      {all{a}, all{acme(2)}, never, "", "namespace||namespace"},
-		"a rule is lifted":     {denied, all{a}, removed("deny", "default", "id"), "", "stops||deny"},
+		"a rule is lifted":     {denied, all{a}, removed("deny", "default", "id"), "", "||deny"},
 		"a namespace's rule":   {denied, all{a}, never, "acme", "deny|deny|deny"},
 		"its rule is lifted":   {denied, all{a}, removed("deny", "default", "id"), "acme", "||deny"},
 		"a removed name":       {target, all{a}, removed("name", "acme", "/ipns/n"), "", "expiring|expiring|expiring"},
@@ -152,11 +153,11 @@ func TestChangesSinceTheExport(t *testing.T) {
 		"a follow keeps more":  {all{a, follow(`{"keep":1}`)}, all{a, follow(`{"keep":3}`)}, never, "", "||follow"},
 		"a follow was ending":  {all{a, follow(`{"removing":true}`)}, all{a, follow(`{}`)}, never, "", "||"},
 		"kept versions": {all{a, follow(`{}`)}, all{a, claimIn("follow1", map[string]string{"holdfast-follow": "/ipns/x"})},
-			removed("follow", "acme", "/ipns/x"), "", "stops||request follow"},
+			removed("follow", "acme", "/ipns/x"), "", "||request follow"},
 		"kept indexes": {all{a, follow(`{"id":"7"}`)}, all{a, claimIn("index7", nil), claimIn("index8", nil)},
-			removed("follow", "acme", "/ipns/x"), "", "stops||request follow"},
+			removed("follow", "acme", "/ipns/x"), "", "||request follow"},
 		"kept entries": {all{a, follow(`{"id":"7"}`)}, all{a, claimIn("entry7", nil), claimIn("entry8", nil)},
-			removed("follow", "acme", "/ipns/x"), "", "stops||request follow"},
+			removed("follow", "acme", "/ipns/x"), "", "||request follow"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []string
@@ -222,12 +223,12 @@ func TestHistoryOfAnExpiredLogHasItsLastRemovals(t *testing.T) {
 	}
 }
 
-func TestReplaceNeedsAChoiceOnlyToPublish(t *testing.T) {
+func TestReplacePublishesNothing(t *testing.T) {
 	private, published := []backup.Record{acme(5), claimIn("", nil)}, []backup.Record{acme(5), recordOf("publication", "acme", "pinset", "{}")}
 	outcome := func(saved, has []backup.Record) string {
 		return liveCluster{has: has}.outcomeOf(t, saved, Options{Replace: true})
 	}
-	if got := [...]string{outcome(private, published), outcome(published, private), outcome(private, nil)}; got != [...]string{"stops", "stops", "namespace pin"} {
+	if got := [...]string{outcome(private, published), outcome(published, private), outcome(private, nil)}; got != [...]string{"remove publication", "remove pin", "namespace pin"} {
 		t.Errorf("got %q", got)
 	}
 }

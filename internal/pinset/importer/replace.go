@@ -31,6 +31,7 @@ func (i *Importer) compare(ctx context.Context) error {
 		}
 		if record.IsPin() && len(record.Claims) == 0 {
 			i.notePresent(state.PlainClaim(record.Pin))
+			i.noteForm(state.PlainClaim(record.Pin), record.Pin)
 		}
 		pin := api.Pin{Cid: record.Pin.Cid, Revision: record.Pin.Revision, Timestamp: record.Pin.Timestamp}
 		if record.IsPin() && len(record.Claims) == 0 && i.compareClaim(api.DefaultNamespace, api.ClaimID{Cid: pin.Cid}, record.Pin.PinOptions) {
@@ -40,7 +41,7 @@ func (i *Importer) compare(ctx context.Context) error {
 			if stored, ok := records.FromClaim(claim); ok && i.keepsRecord(stored.RecordKey) {
 				continue
 			}
-			if claim.Trashed != nil { // a second run must not purge what the first has removed
+			if i.noteForm(claim, record.Pin); claim.Trashed != nil { // a second run must not purge what the first has removed
 				continue
 			}
 			i.notePresent(claim)
