@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -88,15 +87,11 @@ func (p *program) setBackupSchedule(c *cli.Context) error {
 		return err
 	}
 	// A wrong address or token, or an older cluster, fails before the target is touched. A corrupt schedule can be replaced.
-	current, err := p.cluster.BackupStatus(c.Context)
-	if err != nil && (!isPeerError(err) || api.CodeOf(err) != api.CodeInternal) {
+	if _, err := p.cluster.BackupStatus(c.Context); err != nil && (!isPeerError(err) || api.CodeOf(err) != api.CodeInternal) {
 		return err
 	}
-	scheduled := current.Schedule != nil && strings.TrimRight(current.Schedule.Target, "/") == strings.TrimRight(req.Target, "/")
-	backup, err := p.openArchive(c, !scheduled)
-	if errors.Is(err, archive.ErrNoBackup) {
-		return fmt.Errorf("%w. To start a new backup in the schedule's target, run 'cluster-ctl backup schedule rm' first", err)
-	} else if err != nil {
+	backup, err := p.openArchive(c, true)
+	if err != nil {
 		return err
 	}
 	if req.Archive = backup.ID(); req.Archive == "" {

@@ -40,7 +40,7 @@ type marker struct {
 type Options struct {
 	// Cache is a local directory for temporary files and a copy of the indexes. It can be deleted when unused.
 	Cache string
-	// Create makes Open start an archive in an empty target, unless the cache knows of an earlier one there.
+	// Create makes Open start an archive in an empty target, unless the cache knows of one on a disk that is not mounted.
 	Create bool
 	Warn   func(string)     // may be nil
 	Now    func() time.Time // may be nil
@@ -55,9 +55,6 @@ type Archive struct {
 	markerProblem string
 	limits        packLimits
 }
-
-// ErrNoBackup means that a target has no archive, and that Open was not asked to create one.
-var ErrNoBackup = errors.New("no backup")
 
 // Open reads the archive's marker file.
 func Open(ctx context.Context, in target.Target, options Options) (*Archive, error) {
@@ -102,7 +99,7 @@ func (a *Archive) openUnmarked(ctx context.Context) error {
 		}
 	}
 	if !a.options.Create {
-		return fmt.Errorf("%s has %w; check the location, and that its disk is mounted", a.target, ErrNoBackup)
+		return fmt.Errorf("%s has no backup; check the location, and that its disk is mounted", a.target)
 	}
 	for object, err := range a.target.List(ctx, "") {
 		if err != nil {
@@ -114,13 +111,18 @@ func (a *Archive) openUnmarked(ctx context.Context) error {
 			return fmt.Errorf("%s has no backup but other files, such as %q; choose an empty directory or prefix", a.target, object.Name)
 		}
 	}
-	if err := a.checkUnknown(); err != nil {
-		return err
+	hadArchive, err := a.checkEmptied()
+	if err == nil {
+		err = a.writeMarker(ctx)
 	}
-	if err := a.writeMarker(ctx); err != nil {
+	switch {
+	case err != nil:
 		return err
+	case hadArchive:
+		a.options.Warn(fmt.Sprintf("%s had a backup and is now empty, so a new backup starts there; if you did not empty it, check its disk or bucket", a.target))
+	default:
+		a.options.Warn(fmt.Sprintf("%s was empty, so a new backup starts there", a.target))
 	}
-	a.options.Warn(fmt.Sprintf("%s was empty, so a new backup starts there", a.target))
 	return nil
 }
 

@@ -71,7 +71,7 @@ func (a *Archive) Backup(ctx context.Context, from Source, options BackupOptions
 	if err := s.checkNeeded(ctx, snapshot, &used); err != nil { // any prune from now on sees the snapshot
 		return snapshot, a.markFailed(ctx, snapshot.ID, err)
 	}
-	return snapshot, nil
+	return snapshot, a.markChecked(ctx, snapshot.ID)
 }
 
 // savePinset copies the export to the cache, and the secrets to the target.

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,20 +19,29 @@ func runAt(t *testing.T, a *Archive, c *cluster, writes uint64, skew time.Durati
 	return run(t, a, c).ID
 }
 
-func TestLatestIsNeverAnOlderSnapshot(t *testing.T) {
+func findLatest(t *testing.T, a *Archive) (latest api.BackupSnapshot, warnings string) {
+	t.Helper()
+	a.options.Warn = func(text string) { warnings += text + "\n" }
+	latest, err := a.Find(t.Context(), Latest)
+	check(t, err)
+	return latest, warnings
+}
+
+func TestLatestWarnsIfAnotherMayBeNewer(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		first, second time.Duration
 		writes        uint64
 		corrupt       []int
-		want          string
+		want          string // the warning
+		older         bool   // the first snapshot is taken
 	}{
-		"newest corrupt":          {corrupt: []int{1}, want: "is corrupt"},
+		"newest corrupt":          {corrupt: []int{1}, want: "may be the latest", older: true},
 		"oldest corrupt":          {first: -day, corrupt: []int{0}},
-		"future and corrupt":      {first: day, corrupt: []int{1}, want: "is corrupt"},
+		"future and corrupt":      {first: day, corrupt: []int{1}, want: "may be the latest", older: true},
 		"oldest in the future":    {first: day, writes: 1, want: "log index"},
 		"future with equal index": {first: day, want: "in the future"},
-		"newest in the past":      {second: -day, writes: 1, want: "log index"},
+		"newest in the past":      {second: -day, writes: 1, want: "log index", older: true},
 		"newest in the future":    {second: day, writes: 1},
 		"reader behind":           {first: day, second: day},
 	} {
@@ -42,18 +52,15 @@ func TestLatestIsNeverAnOlderSnapshot(t *testing.T) {
 			for _, i := range test.corrupt {
 				m.flip(snapshotName(ids[i]), 30)
 			}
-			got, err := open(t, m).Find(t.Context(), Latest)
-			if test.want == "" {
-				if check(t, err); got.ID != ids[1] {
-					t.Errorf("got %s, want %s", got.ID, ids[1])
-				}
-				return
+			got, warnings := findLatest(t, open(t, m))
+			if got.ID != ids[1] && !test.older || got.ID != ids[0] && test.older {
+				t.Errorf("got %s of %v", got.ID, ids)
 			}
 			for _, part := range append(ids, test.want) {
-				wantError(t, err, part)
+				if test.want != "" && !strings.Contains(warnings, part) || test.want == "" && strings.Contains(warnings, remedyChoose) {
+					t.Fatalf("the warnings are %q, want %q and both IDs", warnings, test.want)
+				}
 			}
-			_, err = a.Find(t.Context(), ids[0])
-			check(t, err)
 		})
 	}
 }

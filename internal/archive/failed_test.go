@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"io/fs"
 	"slices"
 	"strings"
 	"testing"
@@ -19,7 +20,7 @@ func failLastCheck(t *testing.T) (c *cluster, m *memory, good string, failed api
 	c.pin(c.leaf(500), -1)
 	m.before = func(operation, name string) error {
 		for _, index := range m.names(indexDir) {
-			if operation == "put" && strings.HasPrefix(name, snapshotsDir) && !slices.Contains(indexes, index) {
+			if operation == "put" && snapshotPattern.MatchString(name) && !slices.Contains(indexes, index) {
 				delete(m.files, index)
 			}
 		}
@@ -34,12 +35,12 @@ func failLastCheck(t *testing.T) (c *cluster, m *memory, good string, failed api
 func TestFailedSnapshotIsNotTheLatest(t *testing.T) {
 	t.Parallel()
 	c, m, good, failed := failLastCheck(t)
+	if latest, warnings := findLatest(t, open(t, m)); latest.ID != good || !strings.Contains(warnings, failed.ID) {
+		t.Errorf("the latest is %s, and the warnings are %q", latest.ID, warnings)
+	}
 	a, warnings := open(t, m), ""
-	_, err := a.Find(t.Context(), Latest)
-	wantError(t, err, failed.ID)
-	wantError(t, err, good)
 	a.options.Warn = func(text string) { warnings += text }
-	_, err = a.Find(t.Context(), failed.ID)
+	_, err := a.Find(t.Context(), failed.ID)
 	check(t, err)
 	_, err = a.Snapshots(t.Context())
 	if check(t, err); strings.Count(warnings, failed.ID) != 2 {
@@ -67,5 +68,47 @@ func TestFailedSnapshotDisplacesNoOther(t *testing.T) {
 		if check(t, err); !slices.Equal(m.names(snapshotsDir), []string{snapshotName(next.ID)}) {
 			t.Errorf("after a good backup and a prune, the target has %v", m.names(snapshotsDir))
 		}
+	}
+}
+
+// INV-BACKUP: the target gets no further write once it has the snapshot.
+func TestBackupKilledInItsLastCheckIsNotGood(t *testing.T) {
+	t.Parallel()
+	c, m := newCluster(1), newMemory()
+	c.pin(c.leaf(500), -1)
+	good, killed := runAt(t, open(t, m), c, 1, -time.Hour), ""
+	c.writes++
+	m.before = func(operation, name string) error {
+		if killed != "" && !strings.HasPrefix(name, locksDir) {
+			return fs.ErrPermission
+		}
+		if id, ok := snapshotID(name); ok && operation == "put" {
+			killed = id
+		}
+		return nil
+	}
+	_, _ = open(t, m).Backup(t.Context(), c, BackupOptions{Recipients: []string{"me"}})
+	m.before = nil
+	a := open(t, m)
+	if latest, warnings := findLatest(t, a); latest.ID != good || killed == "" || !strings.Contains(warnings, killed) {
+		t.Errorf("the latest is %s, and the warnings are %q", latest.ID, warnings)
+	}
+	if result, err := a.Prune(t.Context(), keepOne); err != nil || len(result.Removed) > 0 {
+		t.Errorf("a prune removed %v: %v", result.Removed, err)
+	}
+	next := run(t, a, c)
+	_, err := a.Prune(t.Context(), keepOne)
+	if check(t, err); !slices.Equal(m.names(snapshotsDir), []string{snapshotName(next.ID)}) {
+		t.Errorf("after a good backup and a prune, the target has %v", m.names(snapshotsDir))
+	}
+}
+
+func TestBackupToAWriteOnceTargetIsGood(t *testing.T) {
+	t.Parallel()
+	c, m := newCluster(1), newMemory()
+	m.before = m.writeOnce
+	made := run(t, open(t, m), c)
+	if latest, warnings := findLatest(t, open(t, m)); latest.ID != made.ID || warnings != "" {
+		t.Errorf("the latest is %s, and the warnings are %q", latest.ID, warnings)
 	}
 }

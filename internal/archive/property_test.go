@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -224,7 +225,8 @@ func (r *trial) checkFiles() {
 			r.t.Fatalf("%s was deleted", name)
 		}
 	}
-	if latest, err := r.open(r.target).Find(r.t.Context(), Latest); err == nil && latest.ID != r.saved[len(r.saved)-1].ID {
-		r.t.Fatalf("the older snapshot %s is taken for the latest", latest.ID)
+	newest := r.saved[len(r.saved)-1].ID
+	if latest, warnings := findLatest(r.t, r.open(r.target)); latest.ID != newest && !strings.Contains(warnings, newest) {
+		r.t.Fatalf("the older snapshot %s is taken for the latest, and the warnings are %q", latest.ID, warnings)
 	}
 }

@@ -273,7 +273,7 @@ func (s *session) prunePacks(ctx context.Context, plan prunePlan, used *usage, r
 
 // removeLeftovers deletes the files that no kept snapshot names, and what interrupted writers have left.
 func (s *session) removeLeftovers(ctx context.Context, kept []api.BackupSnapshot) error {
-	marks, err := s.listFailed(ctx)
+	marks, err := s.listMarks(ctx)
 	if err != nil {
 		return err
 	}
@@ -285,8 +285,10 @@ func (s *session) removeLeftovers(ctx context.Context, kept []api.BackupSnapshot
 		}
 	}
 	var names []string
-	for id := range marks {
-		names = append(names, snapshotName(id)+failedSuffix)
+	for id, suffixes := range marks {
+		for _, suffix := range suffixes {
+			names = append(names, snapshotName(id)+suffix)
+		}
 	}
 	for object, err := range s.target.List(ctx, filesDir) {
 		if err != nil {

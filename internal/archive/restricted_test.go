@@ -146,19 +146,6 @@ func TestFullTargetPostponesRewriting(t *testing.T) {
 	wantError(t, err, "free space")
 }
 
-func TestKnownTargetHasVanished(t *testing.T) {
-	t.Parallel()
-	options := open(t, newMemory()).options
-	empty := newMemory()
-	_, err := Open(t.Context(), empty, options)
-	if wantError(t, err, "had a backup"); len(empty.files) > 0 {
-		t.Errorf("it wrote %v", empty.names(""))
-	}
-	deleteNamedFiles(t, err)
-	_, err = Open(t.Context(), empty, options)
-	check(t, err)
-}
-
 func TestUnreadablePackGoesOnceItIsReplaced(t *testing.T) {
 	t.Parallel()
 	for _, badSector := range []bool{false, true} {

@@ -37,6 +37,7 @@ func idOf(at time.Time, text []byte) string {
 	return at.UTC().Format("20060102-150405-") + hex.EncodeToString(sum[:6])
 }
 
+// writeSnapshot leaves the snapshot marked as unchecked.
 func (a *Archive) writeSnapshot(ctx context.Context, snapshot *api.BackupSnapshot) error {
 	text, err := json.MarshalIndent(snapshot, "", "  ")
 	if err != nil {
@@ -44,6 +45,9 @@ func (a *Archive) writeSnapshot(ctx context.Context, snapshot *api.BackupSnapsho
 	}
 	text = append(text, '\n')
 	snapshot.ID = idOf(snapshot.Time, text)
+	if err := put(ctx, a.target, snapshotName(snapshot.ID)+uncheckedSuffix, nil); err != nil {
+		return err
+	}
 	return put(ctx, a.target, snapshotName(snapshot.ID), text)
 }
 
@@ -155,10 +159,10 @@ func (a *Archive) Find(ctx context.Context, part string) (api.BackupSnapshot, er
 		if slices.ContainsFunc(all, func(s api.BackupSnapshot) bool { return s.Cluster != all[0].Cluster }) {
 			return api.BackupSnapshot{}, fmt.Errorf("%s has snapshots of several clusters; choose one from 'cluster-ctl backup ls'", a.target)
 		}
-		if err := a.checkLatestSucceeded(ctx, all); err != nil {
+		if all, err = a.preferGood(ctx, all); err != nil {
 			return api.BackupSnapshot{}, err
 		}
-		return latestOf(all, corrupt, a.options.Now())
+		return a.latestOf(all, corrupt), nil
 	}
 	id, err := matchID(idsOf(all), part)
 	if err != nil {
@@ -176,28 +180,29 @@ func inLogOrder(all []api.BackupSnapshot) []api.BackupSnapshot {
 	return slices.SortedStableFunc(slices.Values(all), func(x, y api.BackupSnapshot) int { return cmp.Compare(x.Index, y.Index) })
 }
 
-const remedyChoose = "give the ID of the one that you want, from 'cluster-ctl backup ls'"
+const remedyChoose = "to take another, give its ID from 'cluster-ctl backup ls'"
 
-// latestOf returns the last of one cluster's snapshots, unless another may be newer.
-func latestOf(all []api.BackupSnapshot, corrupt []string, now time.Time) (api.BackupSnapshot, error) {
-	future := func(s api.BackupSnapshot) bool { return s.Time.After(now.Add(clockTolerance)) }
-	last := all[len(all)-1]
+// latestOf returns the last of one cluster's snapshots by time, except those dated in the future that are not also
+// last in the log. It warns if another may be newer.
+func (a *Archive) latestOf(all []api.BackupSnapshot, corrupt []string) api.BackupSnapshot {
+	limit := a.options.Now().Add(clockTolerance)
+	future := func(s api.BackupSnapshot) bool { return s.Time.After(limit) }
+	last, highest := all[len(all)-1], inLogOrder(all)[len(all)-1]
+	if past := slices.DeleteFunc(slices.Clone(all), future); future(last) && len(past) > 0 && past[len(past)-1].Index >= highest.Index {
+		misdated := last
+		last = past[len(past)-1]
+		a.options.Warn(fmt.Sprintf("snapshot %s is dated in the future but has no higher log index, so %s is taken for the latest; %s", misdated.ID, last.ID, remedyChoose))
+	} else if highest.Index > last.Index {
+		a.options.Warn(fmt.Sprintf("snapshot %s is taken for the latest by its time, but %s has the highest log index, "+
+			"as after a wrong clock or a forced recovery; %s", last.ID, highest.ID, remedyChoose))
+	}
 	second := last.ID[:strings.LastIndex(last.ID, "-")]
-	for _, id := range slices.Backward(corrupt) {
+	for _, id := range corrupt {
 		if id > second || future(last) {
-			return api.BackupSnapshot{}, fmt.Errorf("snapshot %s may be the latest, but is corrupt, and the newest readable one is %s; %s", id, last.ID, remedyChoose)
+			a.options.Warn(fmt.Sprintf("snapshot %s may be the latest, but is corrupt, so %s is taken; %s", id, last.ID, remedyChoose))
 		}
 	}
-	for _, other := range slices.Backward(inLogOrder(all)) {
-		switch {
-		case other.Index > last.Index:
-			return api.BackupSnapshot{}, fmt.Errorf("snapshot %s has the latest time, but %s has the highest log index, "+
-				"as after a wrong clock or a forced recovery; %s", last.ID, other.ID, remedyChoose)
-		case other.Index == last.Index && future(last) && !future(other):
-			return api.BackupSnapshot{}, fmt.Errorf("snapshot %s is dated in the future, so %s may be the latest; %s", last.ID, other.ID, remedyChoose)
-		}
-	}
-	return last, nil
+	return last
 }
 
 func idsOf(snapshots []api.BackupSnapshot) []string {

@@ -186,7 +186,7 @@ func TestBackupToProviders(t *testing.T) {
 	tool.must("verify")
 }
 
-func TestBackupToAnEmptyMountPoint(t *testing.T) {
+func TestBackupToAnEmptiedTarget(t *testing.T) {
 	t.Parallel()
 	p, dir := newCluster(t, 1, nil).peers[0], filepath.Join(t.TempDir(), "backup")
 	tool, set := newBackupTool(p, dir), []string{"schedule", "set", "--every", "1h"}
@@ -195,9 +195,6 @@ func TestBackupToAnEmptyMountPoint(t *testing.T) {
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		t.Fatal(err)
 	}
-	tool.want(1, "had a backup", "run")
-	tool = newBackupTool(p, dir) // with another cache
-	tool.want(1, "schedule rm", set...)
-	tool.must("schedule", "rm")
+	tool.want(0, "had a backup", "run")
 	tool.must(set...)
 }
