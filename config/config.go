@@ -93,6 +93,7 @@ type Config struct {
 	IPFSNetwork netconf.Settings
 
 	sourceGateways []string // URLs, which may contain credentials
+	convertRepo    bool
 
 	ReplicationMin int
 	ReplicationMax int

@@ -182,6 +182,9 @@ func overlayRepo(ctx context.Context, r repo.Repo, c Config, recovery *blockrepo
 	}
 	store := blockrepo.NewStore(r.Datastore(), sp, corrupt, isSinglePebble(k.Datastore.Spec))
 	store.PackSmallBlocksIf(c.Cluster.PacksSmallBlocks)
+	if createdByKubo(file.Datastore.Spec) && !c.Cluster.ConvertRepo {
+		store.KeepReadableByKubo()
+	}
 	if recovery != nil {
 		if err := recovery.ReportOlder(store.Disks()); err != nil {
 			return nil, nil, errors.Join(err, r.Close())
@@ -203,6 +206,12 @@ func isSinglePebble(spec map[string]any) bool {
 		return isSinglePebble(child)
 	}
 	return spec["type"] == "pebbleds"
+}
+
+// createdByKubo tells the spec of a Pebble repository from that of datastoreSpec, so it also recognizes one that an
+// earlier release adopted. Kubo's profiles have a prefix, and a spec that was written by hand has no format version.
+func createdByKubo(spec map[string]any) bool {
+	return spec["prefix"] != nil || spec["formatMajorVersion"] == nil
 }
 
 // restoreRepoHint is the advice for a repository that cannot be opened.

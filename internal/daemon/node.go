@@ -127,9 +127,17 @@ func (d *Daemon) nodeCluster(sources func() blocktransfer.Peers) nodeseam.Cluste
 		HTTPNetworks:     network.HTTPRanges(),
 		Swarm:            nodeseam.Swarm{AppendAnnounce: network.AppendAnnounce, FilterPrivate: network.FilterPrivate, NoPortMapping: !network.PortMapping},
 		PacksSmallBlocks: func() bool { return d.state.Version() >= api.PromisesSince },
+		ConvertRepo:      convertsRepo(d.opts.Config),
 		Seams:            d.seams.Embedded,
 		Local:            &d.localNode,
 	}
+}
+
+// convertsRepo returns ipfs.convert_repo, which is not an exported field.
+func convertsRepo(c config.Config) bool {
+	return slices.ContainsFunc(config.Effective{Config: c}.Lines(), func(line config.Line) bool {
+		return line.Key == "ipfs.convert_repo" && line.Value == true
+	})
 }
 
 func (d *Daemon) openNodeDenylists(repository string) error {

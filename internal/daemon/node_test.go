@@ -32,3 +32,13 @@ func TestNetworkSettingsReachTheNode(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheSettingConvertsAnAdoptedRepository(t *testing.T) {
+	for want, flags := range map[bool]map[string]string{false: nil, true: {"ipfs.convert_repo": "true"}} {
+		effective, err := config.Load("", func(string) (string, bool) { return "", false }, flags)
+		d := &Daemon{health: sickness.NewLocal(), opts: Options{Config: effective.Config}}
+		if err != nil || d.nodeCluster(nil).ConvertRepo != want {
+			t.Errorf("with %v, the node does not get %t: %v", flags, want, err)
+		}
+	}
+}

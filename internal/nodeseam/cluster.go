@@ -36,6 +36,8 @@ type Cluster struct {
 	// PacksSmallBlocks reports whether small blocks may be stored in packs. Earlier releases read those but
 	// cannot replace a corrupt one, so that waits until a rollback is ruled out. If it is nil, they may.
 	PacksSmallBlocks func() bool
+	// ConvertRepo lets a Pebble repository that Kubo created store its blocks in packs, where Kubo does not find them.
+	ConvertRepo bool
 	// Seams is nil except in the simulation.
 	Seams *Seams
 	// Local is filled in when the node is created.

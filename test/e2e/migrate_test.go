@@ -177,6 +177,7 @@ func TestMovingKuboInPlace(t *testing.T) {
 			if out := p.mustCtl(time.Minute, "ipfs", "pins"); out != "" {
 				t.Errorf("the node still has pins\n%s", out)
 			}
+			p.scrubNow()
 			p.mustCtl(time.Minute, "ipfs", "gc")
 			if text, err := p.cat(t.Context(), folder.String()+"/a.txt"); err != nil || string(text) != "text of a" {
 				t.Errorf("the folder has %q (%v)", text, err)
@@ -185,10 +186,15 @@ func TestMovingKuboInPlace(t *testing.T) {
 			if text := here.run(nil, "files", "read", "/note"); text != "kept in files" {
 				t.Errorf("the file in MFS is %q", text)
 			}
+			large := strings.Repeat("large", 60_000)
+			added := here.run([]byte(large), "add", "--quieter")
 			if _, err := p.stop(startTime); err != nil {
 				t.Fatal(err)
 			}
 			// Kubo can still use the repository.
+			if size := len(old.run(nil, "cat", added)); size < len(large) {
+				t.Errorf("Kubo reads %d bytes of a file that the peer added", size)
+			}
 			if out := old.run(nil, "pin", "ls", "--type", "all"); !strings.Contains(out, folder.String()+" recursive") || !strings.Contains(out, block.String()+" direct") {
 				t.Errorf("Kubo lists the pins\n%s", out)
 			}

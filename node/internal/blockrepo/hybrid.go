@@ -55,6 +55,7 @@ type hybridStore struct {
 	packsSmall  func() bool // nil means always
 	smallPacked atomic.Bool // smallPackedKey is stored
 	migration   migrationTally
+	forKubo     bool // see Store.KeepReadableByKubo
 
 	openMu sync.Mutex
 	closed bool
@@ -419,10 +420,11 @@ func AllowPacks(fs vfs.FS, dir string, allow bool) error {
 	return atomicfile.Replace(fs, path, nil)
 }
 
-// usesPacks reports whether blocks go to pack files: they do if packs exist or noPacksFile does not.
+// usesPacks reports whether blocks go to pack files: they do if packs exist, or if neither forKubo nor noPacksFile
+// forbids them.
 func (s *hybridStore) usesPacks() bool {
-	if s.packs.Load() != nil {
-		return true
+	if exist := s.packs.Load() != nil; exist || s.forKubo {
+		return exist
 	}
 	_, err := s.fs.Stat(s.fs.PathJoin(s.fs.PathDir(s.path), noPacksFile))
 	return oserror.IsNotExist(err)

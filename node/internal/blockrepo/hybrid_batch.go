@@ -127,7 +127,7 @@ func (b *hybridBatch) split(ctx context.Context) splitBatch {
 			if intact {
 				continue
 			}
-			if allowed {
+			if allowed && !s.forKubo {
 				to.deferred = append(to.deferred, c)
 			}
 		}

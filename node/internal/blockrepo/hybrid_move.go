@@ -148,8 +148,8 @@ func (s *Store) PackSmallBlocksIf(allowed func() bool) {
 
 // mayPackSmall reports whether small blocks may go to packs, and stores the first yes.
 func (s *hybridStore) mayPackSmall() bool {
-	if s.packsSmall == nil || s.smallPacked.Load() {
-		return true
+	if s.forKubo || s.packsSmall == nil || s.smallPacked.Load() {
+		return !s.forKubo
 	}
 	allowed := s.packsSmall()
 	if allowed && s.db.DB.Set(smallPackedKey.Bytes(), nil, pebble.Sync) == nil {
@@ -161,7 +161,7 @@ func (s *hybridStore) mayPackSmall() bool {
 // Migrate moves a block to a pack if it is in the database and belongs in one, as the small blocks of earlier
 // releases do. Blocks are packed in the order of the calls. It fails and changes nothing if adds need the space.
 func (s *Store) Migrate(ctx context.Context, key ds.Key) error {
-	if s.disks == nil {
+	if s.disks == nil || s.disks.store.forKubo {
 		return nil
 	}
 	h := s.disks.store

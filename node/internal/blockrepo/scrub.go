@@ -90,6 +90,8 @@ func (s *Store) EndRound(ctx context.Context) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
+	case h.forKubo:
+		s.corrupt.logger.Info("the scrub did not migrate blocks to packs, so that Kubo can read them; set ipfs.convert_repo to migrate them")
 	case t.left > 0:
 		s.corrupt.logger.Info("the scrub could not migrate all blocks to packs; the next one tries again",
 			"moved", t.moved, "left", t.left, "reason", cmp.Or(t.reason, errors.New("a disk failed")))
