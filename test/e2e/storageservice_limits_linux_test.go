@@ -26,7 +26,7 @@ var excesses = []excess{
 	{"replicas", "max-replication", `small -X POST "$CLUSTER_URL/pins/bafkqaaa?replication=3"`},
 	{"pins", "max-pins", `head -n 5 absent | bulk --oauth2-bearer "$FEW"`},
 	{"requests", "status 429", `send --oauth2-bearer "$FEW" -Z "$CLUSTER_URL/allocations?limit=[1-40]"`},
-	{"wrong passwords", "status 429", `curl -q -s -m 5 -w 'status %{http_code}\n' -Z -u admin:wrong "$CLUSTER_URL/id?n=[1-40]"`},
+	{"wrong passwords", "status 429", `curl -q -s -m 5 -w 'status %{http_code}\n' -Z "https://admin:wrong${RANDOM}[1-40]@${CLUSTER_URL#https://}/id"`},
 	{"block size", "over 2MiB", `send -F file=@4MB "$PROXY_URL/api/v0/block/put"`},
 	{"decoded size", "memory for requests", `for _ in 1 2 3 4; do send -F file=@records.json "$PROXY_URL/api/v0/dag/put" & done; wait`},
 	{"upload slots", " 429 ", debianPython + ` -c "$STALL"`},

@@ -41,10 +41,10 @@ func isHex(text string, bytes int) bool {
 	return len(text) == 2*bytes && strings.Trim(text, "0123456789abcdef") == ""
 }
 
-// secretOf returns the bearer token or basic-auth password of r.
+// secretOf returns the bearer token or basic-auth password of r, trimmed, to be read as an API token.
 func secretOf(r *http.Request) string {
 	if _, password, ok := r.BasicAuth(); ok {
-		return password
+		return strings.TrimSpace(password)
 	}
 	return bearer(r)
 }

@@ -41,7 +41,7 @@ func TestTokenIsSlowToGuess(t *testing.T) {
 func TestThrottleIsBounded(t *testing.T) {
 	throttle, now := newThrottle(), time.Now()
 	for i := range 3 * maxAddresses {
-		throttle.recordFailure(netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), 32), now)
+		throttle.recordFailure(netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), 32), "wrong", now)
 		throttle.recordSuccess(strings.Repeat("x", i%200)+string(rune(i)), "ann", "right")
 	}
 	if len(throttle.byAddr) > maxAddresses || len(throttle.cache) > maxCredentials {

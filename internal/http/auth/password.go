@@ -25,7 +25,7 @@ func (p *Policy) checkPassword(r *http.Request) (string, *Refusal) {
 		return user, nil
 	}
 	from := remoteAddress(r)
-	if wait, ok := throttle.allow(from, time.Now()); !ok {
+	if wait, ok := throttle.allow(from, given, time.Now()); !ok {
 		return "", &Refusal{Wait: wait,
 			Err: api.Errorf(api.CodeRateLimited, "too many failed logins from your address; try again in %s", wait.Round(time.Second))}
 	}
@@ -37,7 +37,7 @@ func (p *Policy) checkPassword(r *http.Request) (string, *Refusal) {
 		throttle.recordSuccess(given, user, p.Users[user])
 		return user, nil
 	}
-	delay, attempts := throttle.recordFailure(from, time.Now())
+	delay, attempts := throttle.recordFailure(from, given, time.Now())
 	if attempts > 0 {
 		p.shared.logger.Warn("wrong credentials", "from", from, "attempts", attempts, "method", r.Method, "path", api.RedactPath(r.URL.Path))
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,7 +13,8 @@ import (
 )
 
 // Failed logins are throttled per address, which slows down password guessing without locking out
-// users at other addresses.
+// users at other addresses. Credentials that have failed from an address before are not another guess, so
+// a client that repeats an old password locks nobody out.
 const (
 	freeAttempts   = 10               // failures without delay
 	initialDelay   = time.Second / 4  // delay after the next failure; it doubles with each
@@ -20,6 +22,7 @@ const (
 	decayInterval  = 10 * time.Second // time in which one failure is forgotten
 	logInterval    = time.Minute      // minimum time between log lines for one address
 	maxAddresses   = 4096             // addresses tracked
+	maxGuesses     = 32               // wrong credentials remembered for each address
 	maxCredentials = 1024             // valid credentials cached
 )
 
@@ -44,6 +47,15 @@ type failures struct {
 	nextAttempt time.Time // earliest time of the next attempt
 	unlogged    int       // failures since the last log line
 	loggedAt    time.Time
+	guesses     []guess // the latest, oldest first
+}
+
+// guess identifies an Authorization header. The salt of its digest is secret, so nobody can find two with one value.
+type guess [8]byte
+
+func (t *throttle) guessOf(given string) guess {
+	d := t.digest(given)
+	return guess(d[:])
 }
 
 func newThrottle() *throttle {
@@ -96,11 +108,12 @@ func (t *throttle) recordSuccess(given, user, password string) {
 }
 
 // allow reports whether an address may attempt a login now, and otherwise how long it must wait.
-func (t *throttle) allow(from netip.Prefix, now time.Time) (wait time.Duration, ok bool) {
+func (t *throttle) allow(from netip.Prefix, given string, now time.Time) (wait time.Duration, ok bool) {
+	g := t.guessOf(given)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.byAddr[from]
-	if f == nil {
+	if f == nil || slices.Contains(f.guesses, g) {
 		return 0, true
 	}
 	f.decay(now)
@@ -113,7 +126,8 @@ func (t *throttle) allow(from netip.Prefix, now time.Time) (wait time.Duration, 
 
 // recordFailure counts a failed login and returns how long to delay the response. If a log line is
 // due, attempts is the number of failures since the last one.
-func (t *throttle) recordFailure(from netip.Prefix, now time.Time) (delay time.Duration, attempts int) {
+func (t *throttle) recordFailure(from netip.Prefix, given string, now time.Time) (delay time.Duration, attempts int) {
+	g := t.guessOf(given)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.byAddr[from]
@@ -125,14 +139,16 @@ func (t *throttle) recordFailure(from netip.Prefix, now time.Time) (delay time.D
 		t.byAddr[from] = f
 	}
 	f.decay(now)
-	f.count = min(f.count+1, 2*freeAttempts)
+	if !slices.Contains(f.guesses, g) {
+		f.guesses = append(f.guesses[max(0, len(f.guesses)+1-maxGuesses):], g)
+		f.count = min(f.count+1, 2*freeAttempts)
+		f.nextAttempt = now.Add(f.delay())
+	}
 	f.unlogged++
-	delay = f.delay()
-	f.nextAttempt = now.Add(delay)
 	if now.Sub(f.loggedAt) >= logInterval {
 		attempts, f.loggedAt, f.unlogged = f.unlogged, now, 0
 	}
-	return delay, attempts
+	return f.delay(), attempts
 }
 
 // evict drops the addresses whose failures have all decayed, and then arbitrary ones if needed.

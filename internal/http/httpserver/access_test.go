@@ -3,6 +3,7 @@ package httpserver
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"io"
 	"log/slog"
 	"net"
@@ -103,7 +104,7 @@ func TestFailedLoginsAreThrottled(t *testing.T) {
 		}
 		begun := time.Now()
 		for range 300 {
-			if got := ask(guesser, "ann", "guessed-secret"); got.Code != http.StatusUnauthorized {
+			if got := ask(guesser, "ann", "guessed-secret"+rand.Text()); got.Code != http.StatusUnauthorized {
 				t.Fatal(got.Code, got.Body)
 			}
 		}
@@ -123,7 +124,7 @@ func TestFailedLoginsAreThrottled(t *testing.T) {
 		// Concurrent guesses.
 		codes := make(chan int, 100)
 		for range 100 {
-			go func() { codes <- ask(neighbour, "ann", "guessed-secret").Code }()
+			go func() { codes <- ask(neighbour, "ann", "guessed-secret"+rand.Text()).Code }()
 		}
 		looked := 0
 		for range 100 {
@@ -203,10 +204,10 @@ func TestReloadKeepsCachedLogins(t *testing.T) {
 		}
 		g.Set(auth.Config{Users: map[string]string{"ann": "right", "bob": "new"}})
 		for range 2 * freeAttempts {
-			ask("ann:guessed")
+			ask("ann:" + rand.Text())
 		}
 		guess := make(chan int)
-		go func() { guess <- ask("ann:guessed") }()
+		go func() { guess <- ask("ann:" + rand.Text()) }()
 		synctest.Wait() // the address is now throttled
 		for given, want := range map[string]int{"ann:right": 200, "right": 200, "bob:new": 429, "bob:old": 429, "old": 429, "eve:out": 429, "out": 429} {
 			if got := ask(given); got != want {
@@ -266,7 +267,7 @@ func TestOpenRoutesHideDetails(t *testing.T) {
 		var log bytes.Buffer
 		fresh := protect(auth.New(auth.Config{Users: map[string]string{"ann": "right"}}, slog.New(slog.NewTextHandler(&log, nil))), a, says("all"))
 		for range 2 * freeAttempts {
-			ask(fresh, "x", "/health", "guessed")
+			ask(fresh, "x", "/health", rand.Text())
 		}
 		if got := ask(fresh, "x", "/health", "right"); got != "less" {
 			t.Errorf("the right password among guesses: %q", got)

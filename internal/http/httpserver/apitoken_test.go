@@ -2,6 +2,7 @@ package httpserver
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -124,7 +125,7 @@ func TestTokenIsNeverWidened(t *testing.T) {
 				t.Errorf("%s, without a token: %s", name, got)
 			}
 		}
-		for _, header := range []string{"Bearer " + secret, "bearer  " + secret, basicHeader("", secret), basicHeader("ann", secret)} {
+		for _, header := range []string{"Bearer " + secret, "bearer  " + secret, basicHeader("", secret), basicHeader("ann", secret), basicHeader("ann", secret+" \n")} {
 			if got := try("GET", "/", header).Body.String(); got != "token:"+id+" acme read" {
 				t.Errorf("%s, %s: %s", name, header, got)
 			}
@@ -135,7 +136,7 @@ func TestTokenIsNeverWidened(t *testing.T) {
 		for _, headers := range [][]string{
 			{"Bearer " + expired}, {"Bearer " + upload}, {"Bearer " + unknown}, {"Bearer hf_" + id + "_" + strings.Repeat("0", 48)},
 			{"Bearer " + secret[:30]}, {"Bearer " + strings.ToUpper(secret)}, {`Bearer "` + secret + `"`}, {secret}, {"Token " + secret},
-			{basicHeader(secret, "")}, {basicHeader("ann", secret+"\n")}, {"Bearer x", "Bearer " + secret},
+			{basicHeader(secret, "")}, {basicHeader("ann", secret+"\nx")}, {"Bearer x", "Bearer " + secret},
 		} {
 			if got := try("GET", "/", headers...); got.Code != http.StatusUnauthorized {
 				t.Errorf("%s, %q: %d %s", name, headers, got.Code, got.Body)
@@ -174,10 +175,10 @@ func TestBadTokensLockNobodyOut(t *testing.T) {
 			t.Errorf("a password after bad tokens: %d", got)
 		}
 		for range freeAttempts + 1 {
-			go status("wrong")
+			go status(rand.Text())
 			synctest.Wait()
 		}
-		if password, token := status("wrong"), status(secret); password != http.StatusTooManyRequests || token != http.StatusOK {
+		if password, token := status(rand.Text()), status(secret); password != http.StatusTooManyRequests || token != http.StatusOK {
 			t.Errorf("from a throttled address, a password gets %d and a token %d", password, token)
 		}
 		time.Sleep(time.Minute) // the delayed response

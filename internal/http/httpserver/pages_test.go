@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"encoding/base64"
 	"net/http"
@@ -141,7 +142,7 @@ func TestLoginIsThrottled(t *testing.T) {
 		authenticator, _ := withReplica(withAnn)
 		h, began := withPages(authenticator), time.Now()
 		for range 13 {
-			expectPage(t, h, pageRequest("/ui/login?user=ann&secret=wrong"), 401, "")
+			expectPage(t, h, pageRequest("/ui/login?user=ann&secret="+rand.Text()), 401, "")
 		}
 		if took := time.Since(began); took < time.Second {
 			t.Errorf("13 wrong passwords took %s", took)

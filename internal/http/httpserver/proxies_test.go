@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"crypto/rand"
 	"fmt"
 	"io"
 	"net/http"
@@ -64,10 +65,10 @@ func TestWrongPasswordsThrottleOnlyTheirClient(t *testing.T) {
 			return askFrom(h, "10.0.0.1", "/", "X-Forwarded-For: "+client, "Authorization: Bearer ann:"+password).Code
 		}
 		for range 12 {
-			login("192.0.2.1", "wrong")
+			login("192.0.2.1", rand.Text())
 		}
 		delayed := make(chan int)
-		go func() { delayed <- login("192.0.2.1", "wrong") }()
+		go func() { delayed <- login("192.0.2.1", rand.Text()) }()
 		synctest.Wait()
 		if same, other := login("192.0.2.1", "right"), login("192.0.2.2", "right"); same != 429 || other != 200 {
 			t.Errorf("the same client gets %d, another %d", same, other)
@@ -120,7 +121,7 @@ func TestForwardedHeadersWithoutTrustedProxies(t *testing.T) {
 				s.Auth.Set(auth.Config{Users: map[string]string{"ann": "right"}})
 			}).server.Handler
 		guess := func() int {
-			return askFrom(h, "10.0.0.1", "/", "X-Forwarded-For: 10.0.0.2", "Authorization: Bearer ann:wrong").Code
+			return askFrom(h, "10.0.0.1", "/", "X-Forwarded-For: 10.0.0.2", "Authorization: Bearer ann:"+rand.Text()).Code
 		}
 		for range 12 {
 			guess()

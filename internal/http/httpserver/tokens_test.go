@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -85,7 +86,7 @@ func TestTokenRequestsAreThrottled(t *testing.T) {
 		ask := func(method string) int {
 			r := httptest.NewRequest(method, "/token", nil)
 			if r.TLS = known; method == http.MethodPost {
-				r.SetBasicAuth("ann", "wrong")
+				r.SetBasicAuth("ann", rand.Text())
 			}
 			w := httptest.NewRecorder()
 			h.ServeHTTP(w, r)
