@@ -44,7 +44,7 @@ func (l *loginTest) server(name string, start func(*httptest.Server)) *httptest.
 			who += "certificate"
 		}
 		l.swap(name + "/" + who)
-		if w.Header().Set("Content-Type", "application/json"); strings.HasSuffix(who, "wrong") {
+		if w.Header().Set("Content-Type", "application/json"); strings.HasSuffix(who, "wrong") || strings.HasSuffix(who, "-exact ") {
 			w.WriteHeader(http.StatusUnauthorized)
 			fmt.Fprint(w, `{"code":401,"message":"Unauthorized"}`)
 			return
@@ -208,4 +208,13 @@ func TestLoginKeepsTLSOptions(t *testing.T) {
 	t.Setenv("CLUSTER_FORCE_HTTP", "true")
 	l.run("version", "", 0, "a/certificate")
 	l.run("version --token other", "", 0, "a/other")
+}
+
+func TestLoginIgnoresStraySpaces(t *testing.T) {
+	l := newLoginTest(t)
+	a := l.server("a", (*httptest.Server).Start).URL
+	l.run("login a --host "+a, "s3cr3t \r\n \r\n", 0, "a/s3cr3t")
+	l.run("login a --user ann --host "+a, "s3cr3t \n \n", 0, "a/ann:s3cr3t ") // the peer accepts it with the space
+	l.run("login a --user ann --host "+a, "s3cr3t-exact \n", 0, "a/ann:s3cr3t-exact")
+	l.run("version", "", 0, "a/ann:s3cr3t-exact")
 }

@@ -8,12 +8,14 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/internal/logins"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
@@ -41,6 +43,12 @@ func (p *program) verifiedLogin(c *cli.Context) (login logins.Login, err error) 
 	ctx, cancel := context.WithTimeout(c.Context, cmp.Or(timeoutFlag(c), loginTimeout)*time.Duration(len(hosts)))
 	defer cancel()
 	version, err := p.cluster.Version(ctx) // needs valid credentials, but no scope
+	if trimmed := strings.TrimSpace(login.BasicAuth); api.CodeOf(err) == api.CodeUnauthorized && trimmed != login.BasicAuth {
+		login.BasicAuth = trimmed // the space was not part of the password
+		if err = errors.Join(c.Set("basic-auth", trimmed), p.connect(c)); err == nil {
+			version, err = p.cluster.Version(ctx)
+		}
+	}
 	if err == nil && version.Version == "" {
 		err = errors.New("--host is not the REST API of a cluster; its default port is 9094")
 	}
@@ -123,7 +131,11 @@ func (p *program) readCredential(ctx context.Context, prompt string) (string, er
 	}()
 	select {
 	case err := <-read:
-		return strings.Trim(string(data), "\n"), err // a space may belong to a password
+		lines := slices.DeleteFunc(strings.Split(string(data), "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
+		if len(lines) == 0 { // blank, which is an error, or empty
+			return strings.Trim(string(data), "\n"), err
+		}
+		return strings.Join(lines, "\n"), err // a space may belong to a password
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}

@@ -34,7 +34,7 @@ func Load(path string, environment func(string) (string, bool), flags map[string
 			if list, ok := field.(*users); ok && strings.HasSuffix(source, fileSuffix) {
 				*list, err = parseUsersFile(value)
 			} else {
-				err = parse(value, field)
+				err = parseTrimmed(s.key, value, field)
 			}
 		}
 		if err = e.keepWarning(source, err); err != nil {
@@ -62,6 +62,17 @@ func Load(path string, environment func(string) (string, bool), flags map[string
 	}
 	problems = append(problems, e.Validate()...)
 	return e, errors.Join(problems...)
+}
+
+// parseTrimmed is parse for a variable or flag, which may have stray spaces or a line ending. Those stay in the
+// name of a directory with data, because a peer may have created it so.
+func parseTrimmed(key, text string, into any) error {
+	trimmed := cmp.Or(syntax.Trim(text), text) // a blank path must not turn TLS off
+	if trimmed != text && (key == "ipfs.repo" || key == "backup.folder") {
+		return cmp.Or[error](parse(text, into), ambiguity(fmt.Sprintf("the spaces or line ending in %q are part of the directory's name; "+
+			"if that is a mistake, remove them there and from the directory", text)))
+	}
+	return parse(trimmed, into)
 }
 
 // ambiguity is returned together with a value that could have been meant differently. The
@@ -103,7 +114,7 @@ func lookup(s setting, environment func(string) (string, bool), flags map[string
 			err = fmt.Errorf("%w; this variable takes a file path, and %s takes the value itself", err, name)
 		}
 		if _, ok := s.field(&Config{}).(*users); ok {
-			return text, source, err // not trimmed: white space may be part of a password
+			return text, source, err // not trimmed, so that errors have the right line numbers
 		}
 		return strings.TrimSpace(text), source, err
 	}
@@ -163,7 +174,7 @@ func describeType(into any) string {
 	return `a string, such as "a"`
 }
 
-// parse parses the text form of a setting. Lists are comma-separated, and maps are written like tags.
+// parse parses the text form of a setting. Lists have commas or line breaks, and maps are written like tags.
 func parse(text string, into any) error {
 	var err error
 	switch field := into.(type) {
@@ -182,7 +193,7 @@ func parse(text string, into any) error {
 	case *Bytes:
 		return parseSize(text, field)
 	case *[]string:
-		*field = syntax.List(text)
+		*field = syntax.Lines(text)
 	case *users:
 		*field, err = parseUsersText(text)
 	case *map[string]string:

@@ -18,8 +18,9 @@ type users map[string]string
 const jsonUsers = `{"user":"password"}`
 
 // parseUsersFile parses a JSON object, one user:password per line (everything after the first colon
-// is the password), or comma-separated users. It skips blank lines and lines that start with #. An
-// error of type ambiguity is only a warning: the users returned with it are valid.
+// is the password), or comma-separated users. It skips blank lines and lines that start with #. Only JSON
+// can give a password with a space at an end. An error of type ambiguity is only a warning: the users
+// returned with it are valid.
 func parseUsersFile(text string) (users, error) {
 	if isObject(text) {
 		return parseUsersObject(text)
@@ -77,9 +78,6 @@ func parseUsersText(text string) (users, error) {
 }
 
 func (u users) addLine(line string) error {
-	if strings.TrimSpace(line) != line {
-		return fmt.Errorf("leading or trailing space; if it belongs to the password, write %s", jsonUsers)
-	}
 	name, password, ok := strings.Cut(line, ":")
 	if !ok {
 		return errors.New("missing colon; write user:password")

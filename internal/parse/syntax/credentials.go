@@ -9,7 +9,7 @@ import (
 // Token returns an access token without the byte order mark and the white space that a file or a
 // clipboard adds. The empty text means no token. The error does not quote the text.
 func Token(text string) (string, error) {
-	token := strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
+	token := Trim(text)
 	switch {
 	case token == "" && text != "":
 		return "", errors.New("the token is blank; check the file or variable that it comes from")
@@ -41,17 +41,16 @@ type Credential struct {
 }
 
 // Credentials splits the text of a users file, whose lines end in \n, into user:password entries.
-// Blank lines and lines that begin with # are skipped. Each other line is one entry, unless commas
-// separate all entries; the result commas is then true.
+// Lines are trimmed. Blank lines and lines that begin with # are skipped. Each other line is one entry,
+// unless commas separate all entries; the result commas is then true.
 func Credentials(text string) (users []Credential, commas bool) {
 	var lines, items []Credential
 	separated := true // every line break so far has a comma
 	for i, line := range strings.Split(text, "\n") {
-		trimmed := strings.TrimSpace(line)
-		if trimmed == "" || strings.HasPrefix(line, "#") {
+		if line = Trim(line); line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		if len(lines) > 0 && !strings.HasSuffix(strings.TrimSpace(lines[len(lines)-1].Text), ",") && trimmed[0] != ',' {
+		if len(lines) > 0 && !strings.HasSuffix(lines[len(lines)-1].Text, ",") && line[0] != ',' {
 			separated = false
 		}
 		lines = append(lines, Credential{line, i + 1})

@@ -17,7 +17,7 @@ const MaxFileSize = 16 << 20
 // Its errors contain neither the path nor any of the text: a variable that should name a file
 // of secrets may hold the secret itself.
 func ReadFile(path string) (string, error) {
-	file, err := os.Open(path)
+	file, err := os.Open(existing(path))
 	if err != nil {
 		return "", withoutPath(err)
 	}
@@ -37,6 +37,16 @@ func ReadFile(path string) (string, error) {
 		}
 	}
 	return strings.ReplaceAll(text, "\n\ufeff", "\n"), nil // concatenated files each have a byte order mark
+}
+
+// existing returns path, or if nothing is there, path without the spaces or carriage return that a variable may end in.
+func existing(path string) string {
+	if trimmed := strings.TrimSpace(path); trimmed != path {
+		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+			return trimmed
+		}
+	}
+	return path
 }
 
 func withoutPath(err error) error {

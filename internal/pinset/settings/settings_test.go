@@ -122,7 +122,7 @@ func TestInvalidChangeChangesNothing(t *testing.T) {
 		{"", `{"set":{"http.users":"hunter2"}}`, "colon"},
 		{"", `{"set":{"http.users":"ann:hunter2,\nbob:x"}}`, "comma"},
 		{"", `{"set":{"http.users.ann":"ann:hunter2"}}`, "only the password"},
-		{"", `{"set":{"http.users.ann":"hunter2 "}}`, "spaces"},
+		{"", `{"set":{"http.users.ann":" "}}`, "blank"},
 		{"", `{"set":{"http.users.ann":"$2y$hunter2"}}`, "malformed"},
 		{"", `{"set":{"http.users.ann":"` + strings.Repeat("hunter2", 11) + `"}}`, "72 bytes"},
 		{"", `{"set":{"http.users.":"hunter2"}}`, "empty"},
@@ -144,7 +144,7 @@ func TestPasswordsAreHashedAndHidden(t *testing.T) {
 	must(w.change("", `{"set":{"http.users":"ann:hunter2,x"}}`))
 	first := w.combined("").Config.Users["ann"]
 	same(t, "the hash", bcrypt.CompareHashAndPassword([]byte(first), []byte("hunter2,x")), "<nil>")
-	result := must(w.change("", `{"set":{"http.users.ann":"hunter2,x","http.users.bob":"`+first+`"}}`))
+	result := must(w.change("", `{"set":{"http.users.ann":"hunter2,x ","http.users.bob":"`+first+` \n"}}`))
 	same(t, "users", w.combined("").Config.Users, "map[ann:"+first+" bob:"+first+"]")
 	same(t, "audit", w.audit, "[config_set http.users=ann config_set http.users.ann config_set http.users.bob]")
 	record := must(w.Pinset.Record(state.RecordKey{Kind: Kind.Name, Name: clusterRecord}))

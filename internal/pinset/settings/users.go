@@ -70,10 +70,11 @@ func changedUsers(stored string, change api.SettingsChange) (string, error) {
 func editUsers(users map[string]string, change api.SettingsChange) (string, error) {
 	for _, key := range keysIn(change) {
 		name, ofUser := strings.CutPrefix(key, userPrefix)
-		switch password, set := change.Set[key]; {
+		password, set := change.Set[key]
+		switch password = strings.TrimSpace(password); {
 		case !ofUser:
-		case set && (password == "" || password != strings.TrimSpace(password) || strings.Contains(password, "\n")):
-			return "", invalid("a password must be one line, without spaces at its ends")
+		case set && (password == "" || strings.Contains(password, "\n")):
+			return "", invalid("a password must be one line that is not blank")
 		case set && strings.HasPrefix(password, name+":"):
 			return "", invalid("the password starts with the user's name and a colon; give only the password, or set %s to replace all users", UsersKey)
 		case set:
