@@ -11,11 +11,12 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // contentPathHelp describes the argument of get, cat and ls.
-const contentPathHelp = "PATH is a CID, CID/name…, /ipfs/… or /ipns/…. With --name it is optional, and is a path inside that pin. " +
+const contentPathHelp = "PATH is a CID, CID/name…, /ipfs/…, /ipns/… or a gateway URL. With --name it is optional, and is a path inside that pin. " +
 	"Any peer serves all of the cluster's content. With a namespace's token, PATH must begin with a CID that the namespace pins."
 
 // contentPath returns the path that the argument and --name of get, cat or ls identify.
@@ -33,6 +34,10 @@ func (p *program) contentPath(c *cli.Context) (api.Path, error) {
 			return "", err
 		}
 		text = "/ipfs/" + id.String() + gopath.Clean("/"+text)
+	} else if _, err := reported.Readings(text); err != nil {
+		return "", suggestName(c, text, usagef("%v", err))
+	} else {
+		text = p.storedPath(c.Context, text)
 	}
 	path, err := api.ParseContentPath(text)
 	if err != nil {

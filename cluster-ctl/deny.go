@@ -45,7 +45,7 @@ func (p *program) denyTarget(c *cli.Context, address reported.Address) (api.Deny
 	if id := address.Cid(); id.Defined() {
 		return api.DenyTarget{Path: address.Path, Cid: id}, nil
 	}
-	target, err := p.cluster.DenyTarget(c.Context, c.Args().First())
+	target, err := p.cluster.DenyTarget(c.Context, reported.Spellings(c.Args().First())[0]) // older peers unwrap less
 	if err == nil && !p.JSON {
 		p.Notef("%s is %s", show.Name(string(target.Path)), target.Cid)
 	}

@@ -148,7 +148,8 @@ func (p *program) distVerify(c *cli.Context) error {
 	if err != nil {
 		return usagef("--public-key: %v", err)
 	}
-	if target := c.Args().First(); c.NArg() == 1 && !strings.HasPrefix(target, "/ipfs/") && !strings.HasPrefix(target, "/ipns/") {
+	if target := c.Args().First(); c.NArg() == 1 && !strings.HasPrefix(target, "/ipfs/") && !strings.HasPrefix(target, "/ipns/") &&
+		!strings.Contains(target, "://") {
 		verified, err := dist.VerifyLocal(c.Context, target, key)
 		return printResult(&p.Screen, verified, err, writeVerified)
 	}
@@ -170,7 +171,7 @@ func (p *program) distVerify(c *cli.Context) error {
 // publishedPath returns the argument of 'dist verify', or else the root of the site.
 func (p *program) publishedPath(c *cli.Context) (api.Path, error) {
 	if c.NArg() == 1 {
-		path, err := api.ParseContentPath(c.Args().First())
+		path, err := api.ParseContentPath(p.storedPath(c.Context, c.Args().First()))
 		if err != nil {
 			return "", usagef("%v", err)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -103,10 +104,18 @@ func followArg(c *cli.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if address, err := reported.Parse(name); err == nil && address.Name() != "" && !isIPNSName(name) {
+		name = address.Name()
+	}
 	if name, err = api.ParseIPNSName(name); err != nil {
 		return "", usagef("%v", err)
 	}
 	return name, nil
+}
+
+func isIPNSName(text string) bool {
+	_, err := api.ParseIPNSName(text)
+	return err == nil
 }
 
 // finishFollow waits for a follow if the flags ask for that, and prints it. A failing follow is an error

@@ -30,7 +30,7 @@ func nameImportCommand(p *program) *cli.Command {
 				return err
 			}
 			req := api.NameImport{Label: label, MinSequence: c.Uint64("min-sequence")}
-			if req.NameTarget, err = parseNameTarget(c, c.String("path")); err != nil {
+			if req.NameTarget, err = parseNameTarget(c, p.storedPath(c.Context, c.String("path"))); err != nil {
 				return err
 			}
 			if req.Key, err = p.readNameKey(file); err != nil {

@@ -11,6 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 func orbitDBCommand(p *program) *cli.Command {
@@ -68,7 +70,7 @@ func orbitDBArg(c *cli.Context) (api.Cid, error) {
 	if err != nil {
 		return api.Cid{}, err
 	}
-	manifest, err := api.ParseOrbitDBAddress(text)
+	manifest, err := api.ParseOrbitDBAddress(syntax.Trim(text))
 	if err != nil {
 		return manifest, usagef("%v", err)
 	}
@@ -77,7 +79,7 @@ func orbitDBArg(c *cli.Context) (api.Cid, error) {
 
 func orbitDBHeadsFlag(c *cli.Context, name string) (heads []api.Cid, err error) {
 	for _, text := range c.StringSlice(name) {
-		head, err := api.ParseCid(text)
+		head, err := reported.Cid(text)
 		if err != nil {
 			return nil, usagef("--%s: %v", name, err)
 		}

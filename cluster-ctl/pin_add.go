@@ -11,7 +11,7 @@ import (
 func pinAddCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "add",
-		Usage:     "Pin a CID or IPFS path",
+		Usage:     "Pin a CID, IPFS path or gateway URL",
 		ArgsUsage: "CID|PATH",
 		Description: "Returns once a majority of the voters has stored the pin. The allocated peers then fetch the content in the " +
 			"background; use --wait to wait for them.\n\n" +
@@ -29,8 +29,7 @@ func pinAddCommand(p *program) *cli.Command {
 			if c.IsSet("from") {
 				return p.pinFrom(c)
 			}
-			path, err := pathArg(c)
-			if err != nil {
+			if _, err := pathArg(c); err != nil {
 				return err
 			}
 			options, err := p.pinOptions(c)
@@ -38,7 +37,7 @@ func pinAddCommand(p *program) *cli.Command {
 				return err
 			}
 			return p.changePin(c, api.StatusPinned, func() (api.PinResult, error) {
-				return p.cluster.PinPath(c.Context, path, options, c.Bool("force"))
+				return p.pinLink(c.Context, c.Args().First(), options, c.Bool("force"))
 			})
 		},
 	}
@@ -84,7 +83,7 @@ func pinUpdateCommand(p *program) *cli.Command {
 				return err
 			}
 			options.PinUpdate = from
-			return p.changePin(c, api.StatusPinned, func() (api.PinResult, error) { return p.cluster.PinPath(c.Context, path, options, false) })
+			return p.changePin(c, api.StatusPinned, func() (api.PinResult, error) { return p.pinLink(c.Context, path, options, false) })
 		},
 	}
 }
@@ -104,6 +103,7 @@ func (p *program) updateArgs(c *cli.Context) (from api.Cid, path string, err err
 	if err != nil {
 		return from, "", err
 	}
-	path, err = parsePath(c.Args().Get(c.NArg() - 1))
+	path = c.Args().Get(c.NArg() - 1)
+	_, err = parsePath(path)
 	return from, path, err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/proof"
 	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
@@ -109,7 +110,7 @@ func checkProofSubject(c *cli.Context, proven []api.Proven) error {
 	var of api.Cid
 	if c.IsSet("cid") {
 		var err error
-		if of, err = api.ParseCid(c.String("cid")); err != nil {
+		if of, err = reported.Cid(c.String("cid")); err != nil {
 			return usagef("--cid: %v", err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/cidform"
 )
 
@@ -103,7 +104,7 @@ func (p *program) hintOtherForms(ctx context.Context) {
 	}
 	checked := 0
 	for _, arg := range p.args {
-		if c, _, err := api.ParsePath(arg); err == nil && c.Defined() && checked < maxCandidates {
+		if c, err := reported.Cid(arg); err == nil && c.Defined() && checked < maxCandidates {
 			checked++
 			p.warn(cidform.Hint(ctx, p.cluster, c))
 		}

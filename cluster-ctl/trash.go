@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 )
 
 func trashCommand(p *program) *cli.Command {
@@ -28,6 +29,10 @@ func trashFilterFlags(more ...cli.Flag) []cli.Flag {
 // parseTrashFilter parses the CID arguments and the flags of trashFilterFlags.
 func parseTrashFilter(c *cli.Context) (filter api.TrashFilter, err error) {
 	for _, text := range c.Args().Slice() {
+		text, err := reported.Literal(text)
+		if err != nil {
+			return filter, usagef("%v", err)
+		}
 		id, err := ops.ParseTrashID(text)
 		if err != nil {
 			return filter, usagef("%v", err)

@@ -28,13 +28,28 @@ const (
 
 // target finds the content at a reported address. If part of the address cannot be resolved it fails, and never
 // returns a directory above it.
-func (s *Service) target(ctx context.Context, text string) (api.DenyTarget, error) {
+func (s *Service) target(ctx context.Context, text string) (target api.DenyTarget, err error) {
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	defer cancel()
+	if _, err := reported.Parse(text); err != nil {
+		return target, err
+	}
+	for i, spelling := range reported.Spellings(text) {
+		if target, err = s.spelledTarget(ctx, spelling); err == nil && i > 0 && target.Warning == "" {
+			target.Warning = "no file has the address as it was given, so it is read without its final punctuation or invisible characters"
+		}
+		if !errors.Is(err, content.ErrNoEntry) {
+			break
+		}
+	}
+	return target, err
+}
+
+func (s *Service) spelledTarget(ctx context.Context, text string) (api.DenyTarget, error) {
 	address, err := reported.Parse(text)
 	if err != nil {
 		return api.DenyTarget{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
-	defer cancel()
 	if address.LinkKey != "" {
 		return s.linkTarget(ctx, address.LinkKey)
 	}

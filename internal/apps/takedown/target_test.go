@@ -79,3 +79,25 @@ func TestSiteCannotPassOffAPageAsOtherContent(t *testing.T) {
 		}
 	})
 }
+
+// namedContent has only the files "a", "b" and "b.".
+type namedContent struct{ Content }
+
+func (namedContent) Trace(_ context.Context, path api.Path) ([]api.Cid, error) {
+	id, found := map[string]api.Cid{cidOf(0).String(): cidOf(0), "a": cidOf(1), "b": cidOf(2), "b.": cidOf(3)}[path.Base()]
+	if !found {
+		return nil, api.Errorf(api.CodeNotFound, "%w", content.ErrNoEntry)
+	}
+	return []api.Cid{id}, nil
+}
+
+func TestFinalPunctuationCountsIfTheFileExists(t *testing.T) {
+	s := New(Deps{Pinset: sitePins{}, Content: namedContent{}, Resolve: resolveSite, Gateways: func() []string { return nil }})
+	for _, root := range []string{"https://gateway.example/ipfs/" + cidOf(0).String(), "ipfs://" + cidOf(0).String(), "https://site.example"} {
+		for below, want := range map[string]api.Cid{"/a).": cidOf(1), "/b.": cidOf(3), "/c.": {}, "/...": {}, "/a…": {}} {
+			if got, err := s.target(t.Context(), root+below); got.Cid != want || (err == nil) != want.Defined() {
+				t.Errorf("%s: %s, %v", root+below, got.Cid, err)
+			}
+		}
+	}
+}

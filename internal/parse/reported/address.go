@@ -51,7 +51,7 @@ func Parse(text string) (Address, error) {
 	if len(text) > maxBytes {
 		return Address{}, api.Errorf(api.CodeInvalid, "the address has %d bytes; the limit is %d", len(text), maxBytes)
 	}
-	address, err := parse(unwrap(text))
+	address, err := parse(Spellings(text)[0], true)
 	if err != nil {
 		shown, _, _ := strings.Cut(text, "?") // the query may have a secret
 		return Address{}, api.Errorf(api.CodeInvalid, "cannot use %.200q: %v; give one CID, IPNS name, domain, path or URL", shown, err)
@@ -59,12 +59,49 @@ func Parse(text string) (Address, error) {
 	return address, nil
 }
 
+// Spellings returns at least one text for Parse. A later one lacks final punctuation or invisible characters, and
+// is meant only if the files that the earlier ones name do not exist.
+func Spellings(text string) []string { return variants(text, true) }
+
+// variants implements Spellings. It omits those that are invalid, or whose extra characters alter more than a file's name.
+func variants(text string, sites bool) []string {
+	if len(text) > maxBytes {
+		return []string{text}
+	}
+	typed := unwrap(text)
+	all := []string{typed, withoutPunctuation(typed)}
+	if plain := visible(text); plain != text {
+		all = append(all, withoutPunctuation(unwrap(plain)))
+	}
+	if all = slices.Compact(all); len(all) == 1 {
+		return all
+	}
+	var valid []string
+	var last string
+	for _, spelling := range all {
+		address, err := parse(spelling, sites)
+		if err != nil {
+			continue
+		}
+		segments := split(string(address.Path))
+		if root := strings.Join(segments[:min(2, len(segments))], "/") + address.LinkKey; root != last {
+			valid, last = nil, root
+		}
+		valid = append(valid, spelling)
+	}
+	if valid == nil {
+		return all[:1]
+	}
+	return valid
+}
+
 var (
 	schemePrefix  = regexp.MustCompile(`(?i)^(?:([a-z][a-z0-9+]*)://|(ipfs|ipns|ipld|dweb):)`)
 	secondAddress = regexp.MustCompile(`\s\S*(://|/ip[fn]s/)`)
 )
 
-func parse(typed string) (address Address, err error) {
+// parse reads an unwrapped address. Without sites, a host must be a gateway.
+func parse(typed string, sites bool) (address Address, err error) {
 	if id, err := api.ParseCid(typed); err == nil && id.Type() != cid.Libp2pKey && !strings.Contains(typed, "..") {
 		return Address{Path: api.Path("/ipfs/" + id.String())}, nil
 	}
@@ -85,13 +122,13 @@ func parse(typed string) (address Address, err error) {
 		err = errors.New("it names no content")
 	case scheme == "http" || scheme == "https":
 		host, rest, _ := strings.Cut(strings.ReplaceAll(text, `\`, "/"), "/") // as browsers do
-		address, err = onHost(unescape(host[strings.LastIndex(host, "@")+1:]), split(unescape(rest)))
+		address, err = onHost(unescape(host[strings.LastIndex(host, "@")+1:]), split(unescape(rest)), sites)
 	case isSpace(scheme) && !isSpace(segments[0]):
 		address.Path, err = join(scheme, segments)
 	case scheme != "" && scheme != "dweb" && !isSpace(scheme):
 		err = errors.New("its scheme is not http, https, ipfs or ipns")
 	case !strings.HasPrefix(text, "/") && (strings.ContainsAny(segments[0], ".:") || segments[0] == "localhost"):
-		address, err = onHost(segments[0], segments[1:])
+		address, err = onHost(segments[0], segments[1:], sites)
 	default:
 		address.Path, err = withoutHost(segments)
 		if literal, _ := withoutHost(split(typed)); scheme == "" && literal != address.Path {
@@ -132,7 +169,7 @@ func withoutHost(segments []string) (api.Path, error) {
 }
 
 // onHost reads a URL of a gateway or a site.
-func onHost(host string, segments []string) (Address, error) {
+func onHost(host string, segments []string, sites bool) (Address, error) {
 	if name, port, found := strings.Cut(host, ":"); found && strings.Trim(port, "0123456789") == "" {
 		host = name
 	}
@@ -142,6 +179,8 @@ func onHost(host string, segments []string) (Address, error) {
 		return Address{}, fmt.Errorf("%w (if its host is a site, use %.200q)", err, site)
 	case err != nil || path != "":
 		return Address{Path: path, Site: site}, err
+	case !sites:
+		return Address{}, errors.New("its host is not a gateway")
 	}
 	return Address{Path: site}, notSite
 }

@@ -15,7 +15,17 @@ var expand = strings.NewReplacer("UPPER", "BAFKREIBM6JG3UX5QUMHCN2B3FLC3TYU6DMLB
 // spellings lists addresses under their path; those under "" are refused.
 var spellings = map[string][]string{
 	"/ipfs/CID": {"CID", "/CID", "\ufeff CID\r\n", "ipfs://CID/", "ipfs://ipfs/CID", "dweb:/ipfs/CID", "https://CID.ipfs.dweb.link", "HTTP://UPPER.IPFS.LOCALHOST:8080/",
-		"http://[::1]:8080/ipfs/CID?filename=a#b", "https%3A%2F%2Fgw.example%2Fipfs%2FCID", "localhost:8080/ipfs/CID"},
+		"http://[::1]:8080/ipfs/CID?filename=a#b", "https%3A%2F%2Fgw.example%2Fipfs%2FCID", "localhost:8080/ipfs/CID",
+		"CID.", "https://gw.example/ipfs/CID),", "**CID**", "- <URL:https://gw.example/ipfs/CID>!", "https://gw.example/\u200bipfs/\u00adCID\u00a0",
+		"[https://bank.example](https://gw.example/ipfs/CID).", `[a](<https://gw.example/ipfs/CID> "title")`, "<https://gw.example/ipfs/CID|gw.example/ipfs/…>",
+		"[the page|https://gw.example/ipfs/CID]", "the page <https://gw.example/ipfs/CID>", "gw.example/ipfs/CID<https://gw.example/ipfs/CID>", `<a href="https://gw.example/ipfs/CID?a&amp;b">x</a>`},
+	"/ipfs/CID/a b_(1).html": {"![x](https://gw.example/ipfs/CID/a%20b_(1).html)",
+		"https://eur01.safelinks.protection.outlook.com/?url=https%3A%2F%2Fgw.example%2Fipfs%2FCID%2Fa%2520b_(1).html&amp;data=05%7C02&reserved=0",
+		"hxxps://www.google[.]com/url?sa=D&q=https://gw.example/ipfs/CID/a%2520b_(1).html&usg=x",
+		"https://urldefense.proofpoint.com/v2/url?u=https-3A__gw.example_ipfs_CID_a-2520b-5F-281-29.html&d=Dw",
+		"https://urldefense.com/v3/__https:/gw.example/ipfs/CID/a*20b_**A).html__;JSgx!!Bt8!7ZG$",
+		"https://nam02.safelinks.protection.outlook.com/?url=https%3A%2F%2Furldefense.com%2Fv3%2F__https%3A%2F%2Fgw.example%2Fipfs%2FCID%2Fa*20b_(1).html__%3BJQ!!a%24"},
+	"/ipns/shop.example/url": {"https://shop.example/url?q=https://gw.example/ipfs/CID&url=https://gw.example/ipfs/CID"},
 	"/ipfs/V0/a b/ü.html": {"V0/a b/ü.html", "<hxxps[://]gw[.]example/ipfs/V0/a%20b/%C3%BC[.]html?x=/ipfs/CID>.", "“gw(dot)example/pre/fix/ipfs/V0//a%20b/ü.html”",
 		"https://10.0.0.1/content/file/ipfs/V0/a%20b/ü.html", "'ipfs://V0/a%20b/ü.html#top'"},
 	"/ipfs/CID/ipfs/V0":  {"https://CID.ipfs.gw.example/ipfs/V0", "CID/ipfs/V0", "https://gw.example/ipfs/CID/ipfs/V0"},
@@ -28,7 +38,9 @@ var spellings = map[string][]string{
 	"/ipns/xn--bcher-kva.example":            {"https://bücher.example"},
 	"/ipns/docs.ipfs.tech/a/ipns/index.html": {"https://docs.ipfs.tech/a/ipns/index.html"},
 	"": {"", "<>", "/", "https://", "word", "my-pin", "/a.example", "https://gw.example/ipfs/", "https://gw.example/ipfs/bafytruncated/a", "http://10.0.0.1/a",
-		"/ipfs/CID/a/..", "https://a.example/b/%2e%2e", "abuse@a.example", "mailto:abuse@a.example", "ftp://a.example", "CID\nV0", "CID V0",
+		"/ipfs/CID/a/..", "https://a.example/b/%2e%2e", "abuse@a.example", "mailto:abuse@a.example", "ftp://a.example", "CID\nV0", "CID V0", "CID...", "https://gw.example/ipfs/CID…",
+		"<https://a.example> <https://b.example>", "https://a.example <https://b.example>", "[a](https://a.example) [b](https://b.example)",
+		"https://eur01.safelinks.protection.outlook.com/?data=1", "https://urldefense.com/v3/__https://gw.example/ipfs/CID/a",
 		"https://a.example/?x https://b.example", "https://a.example/?" + strings.Repeat("x", maxBytes)},
 }
 

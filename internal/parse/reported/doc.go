@@ -1,2 +1,3 @@
-// Package reported reads the addresses in abuse reports. It uses no network.
+// Package reported reads addresses of content as people paste them from abuse reports, mail and tickets. It uses
+// no network.
 package reported

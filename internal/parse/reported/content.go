@@ -1,0 +1,69 @@
+package reported
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+var (
+	detour = regexp.MustCompile(`/[^/?#.][^/?#]*/\.\./([^/?#.])`) // a segment that the next one undoes, before a name
+	webURL = regexp.MustCompile(`(?i)h(tt|xx)ps?\[?(:|%3A)`)
+)
+
+// Readings returns the CIDs or paths that a pasted link can mean, in forms that api.ParsePath accepts. The first
+// is the most literal, and a later one is meant only if those before it do not exist. Unlike Parse, it takes
+// no host for a site. Errors have code invalid.
+func Readings(text string) (readings []string, _ error) {
+	id, _, invalid := api.ParsePath(text)
+	if invalid == nil {
+		readings = []string{text}
+	}
+	if id.Defined() {
+		return readings, nil
+	}
+	for _, spelling := range variants(detour.ReplaceAllString(text, "/$1"), false) {
+		if _, err := api.ParseCid(spelling); err == nil && !strings.Contains(spelling, "..") {
+			return append(readings, spelling), nil // it may be a requestid, which stands for less than its CID
+		}
+		address, err := parse(spelling, false)
+		if err != nil || spelling == text && invalid == nil && !strings.ContainsAny(text, "%?#[") {
+			continue
+		}
+		if address.Literal != "" && strings.Count(string(address.Path), "/") == 2 {
+			address.Path = "" // /ipfs/CID/#notes is a file, even if it is missing
+		}
+		for _, path := range []api.Path{address.Literal, address.Path} {
+			if path != "" && !slices.Contains(readings, string(path)) {
+				readings = append(readings, string(path))
+			}
+		}
+	}
+	switch {
+	case len(readings) > 0:
+		return readings, nil
+	case webURL.MatchString(text): // not quoted: it may have a password or a token
+		return nil, api.Errorf(api.CodeInvalid, "not a gateway URL with a complete CID or name; expected https://HOST/ipfs/CID or https://CID.ipfs.HOST")
+	}
+	return nil, invalid
+}
+
+// Literal returns the first of the Readings, for callers that cannot try several.
+func Literal(text string) (string, error) {
+	readings, err := Readings(text)
+	if err != nil {
+		return "", err
+	}
+	return readings[0], nil
+}
+
+// Cid is like api.ParseCid for a pasted link. It refuses one with a path below the CID.
+func Cid(text string) (api.Cid, error) {
+	literal, err := Literal(text)
+	if err != nil {
+		return api.Cid{}, err
+	}
+	return api.ParseCid(literal)
+}
