@@ -19,6 +19,18 @@ func isLineKey(key string) bool {
 	return slices.Contains(lineKeys, key) || slices.ContainsFunc(api.Options, func(o *api.Option) bool { return o.Key == key })
 }
 
+// keyUnpinned is the key or column in which Pinata lists when a pin was removed.
+const keyUnpinned = "date_unpinned"
+
+// skipUnpinned reports whether an entry with that value of keyUnpinned is skipped.
+func (r *Reader) skipUnpinned(date string) bool {
+	if !strings.ContainsAny(date, "123456789") { // empty, or a word for that
+		return false
+	}
+	r.warn("entries with a %s are skipped: their owner has removed them", keyUnpinned)
+	return true
+}
+
 // retryForeign handles an object that failed to parse with the error cause. If it has unknown keys, as
 // the file list of another service does, they mean what they would as the columns of a table.
 func (r *Reader) retryForeign(text []byte, cause error) (line api.BulkLine, _ error) {
@@ -26,12 +38,27 @@ func (r *Reader) retryForeign(text []byte, cause error) (line api.BulkLine, _ er
 	if _, _, duplicate := syntax.DuplicateKey(text); duplicate || json.Unmarshal(text, &fields) != nil {
 		return line, cause
 	}
+	flat := flatten(fields)
+	if flat == nil {
+		return r.readForeign(fields, cause, false)
+	}
+	line, err := r.readForeign(flat, cause, true)
+	if err != nil {
+		if plain, err := r.readForeign(fields, cause, false); err == nil { // it warns that the nested values are ignored
+			return plain, nil
+		}
+	}
+	return line, err
+}
+
+// readForeign returns cause for an object that has only our own keys, unless flatten has changed it.
+func (r *Reader) readForeign(fields object, cause error, flattened bool) (line api.BulkLine, _ error) {
 	own := maps.Clone(fields)
 	maps.DeleteFunc(own, func(key string, _ json.RawMessage) bool { return !isLineKey(key) })
 	t := table{header: slices.Sorted(maps.Keys(fields))}
 	references := findColumns(t.header, referenceColumns)
 	switch {
-	case len(own) == len(fields), fields["unpin"] != nil, len(references) == 0 && fields["type"] != nil:
+	case len(own) == len(fields) && !flattened, fields["unpin"] != nil, len(references) == 0 && fields["type"] != nil:
 		return line, cause
 	case len(references) != 1:
 		return line, api.Errorf(api.CodeInvalid, `an object needs exactly one key for its CID, such as "cid"; its keys are %.300q`, strings.Join(t.header, ", "))

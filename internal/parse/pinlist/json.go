@@ -50,10 +50,17 @@ func (r *Reader) readObject() error {
 		return err
 	}
 	if !r.takeOtherObject(line, text) {
-		r.countExported(line, text)
-		r.queue(Record{Line: line, JSON: text, from: r})
+		r.takeEntry(line, text)
 	}
 	return nil
+}
+
+// takeEntry queues the object of one pin.
+func (r *Reader) takeEntry(line int, text []byte) {
+	r.countExported(line, text)
+	if !bytes.Contains(text, []byte(`_unpinned"`)) || !r.skipUnpinned(cellOf(objectOf(text)[keyUnpinned])) {
+		r.queue(Record{Line: line, JSON: text, from: r})
+	}
 }
 
 // takeOtherObject handles an object that is not one of our pins: the last line of a REST
@@ -76,14 +83,8 @@ func (r *Reader) takeOtherObject(line int, text []byte) bool {
 	case bytes.HasPrefix(first, []byte(`"Cid"`)), bytes.HasPrefix(first, []byte(`"Name"`)), bytes.HasPrefix(first, []byte(`"Type"`)):
 		var pin kuboPin
 		return json.Unmarshal(text, &pin) == nil && r.takeKuboPin(line, pin)
-	case bytes.HasPrefix(first, []byte(`"count"`)), bytes.HasPrefix(first, []byte(`"results"`)), bytes.HasPrefix(first, []byte(`"rows"`)):
-		var page struct{ Cid, Results, Rows json.RawMessage }
-		if json.Unmarshal(text, &page) != nil || page.Cid != nil || page.Results == nil && page.Rows == nil {
-			return false
-		}
-		r.fail(line, errors.New("this is one page of a pinning service's listing, which may not have all pins; "+
-			"run 'cluster-ctl import-pins --from URL' with the service's Pinning Service API endpoint"))
-		return true
+	case mayBePage(first):
+		return r.takePage(line, text)
 	}
 	return false
 }

@@ -3,6 +3,7 @@ package pinlist
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -41,6 +42,19 @@ func (r *Reader) takeKuboLine(line int, text string) bool {
 	id, rest, _ := strings.Cut(text, " ")
 	kind, name, _ := strings.Cut(strings.TrimSpace(rest), " ")
 	return isCid(id) && r.takeKuboPin(line, kuboPin{Cid: id, Type: kind, Name: strings.TrimSpace(name)})
+}
+
+// takeRemotePin handles a line of 'ipfs pin remote ls': a CID, a status and a name, with tabs between them.
+func (r *Reader) takeRemotePin(line int, text string) bool {
+	cells := strings.Split(text, "\t")
+	if len(cells) != 3 || !slices.Contains([]string{"queued", "pinning", "pinned", "failed"}, cells[1]) {
+		return false
+	}
+	id, err := api.DecodeCid(cells[0])
+	if err == nil {
+		r.queuePin(line, api.BulkLine{Cid: id, Options: api.PinOptions{Name: strings.TrimSpace(cells[2])}})
+	}
+	return err == nil
 }
 
 // readKuboKey reads one member of {"Keys": {CID: {"Type": …, "Name": …}, …}}, or its end.

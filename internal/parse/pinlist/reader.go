@@ -85,6 +85,7 @@ type Reader struct {
 	inArray  bool
 	inKeys   bool // inside the object of 'ipfs pin ls --enc=json'
 	exported int  // entries since an export began; 0: none is open
+	pages    pageCount
 	legacy   bool // a line was in Windows-1252
 }
 
@@ -132,7 +133,7 @@ func (r *Reader) step() error {
 		return r.readKuboKey(b)
 	case b == '{':
 		return r.readObject()
-	case b == '[' && !r.inArray, b == ']' && r.inArray:
+	case b == '[' && !r.inArray && !r.atBracketedText(), b == ']' && r.inArray:
 		r.inArray = !r.inArray
 		return r.discard(1)
 	case b == ',' && r.inArray:
@@ -152,6 +153,7 @@ func (r *Reader) finish(err error) {
 		if r.inArray || r.inKeys {
 			r.fail(r.line, errors.New("the JSON list is not closed; the file is truncated"))
 		}
+		r.endPages()
 		if r.endExport(r.line); !r.started && len(r.ready) == 0 {
 			r.warn("the list has no pins")
 		}

@@ -93,9 +93,8 @@ var lists = map[string][]string{
 	`{"Keys":{"$A":{"Type":"direct"}`:                                                                     {`1 {"cid":"$A","mode":"direct"}`, "1 error: the JSON list is not closed"},
 	`{"Cid":"$A","Type":"recursive","Name":"a"}`:                                                          {`1 {"cid":"$A","name":"a","mode":"recursive"}`},
 
-	`{"count":1,"results":[{"requestid":"x","status":"pinned","pin":{"cid":"$A","name":"n"}}]}`: {"1 error: this is one page of a pinning service"},
-	`{"count":1,"rows":[{"ipfs_pin_hash":"$A","metadata":{"name":"n"}}]}`:                       {"1 error: this is one page of a pinning service"},
-	"{\n \"results\": [],\n \"count\": 0\n}\n$A":                                                {"1 error: this is one page of a pinning service", `5 {"cid":"$A"}`},
+	"{\n \"results\": [],\n \"count\": 0\n}\n$A":             {`5 {"cid":"$A"}`},
+	"{\"count\":2,\"rows\":[\n {\"ipfs_pin_hash\":\"$A\"}]}": {`2 {"cid":"$A"}`, "2 error: the listing has 2 pins"},
 
 	"[\"$A\",\n {\n  \"cid\": \"$B\"\n }\n]\n":                                      {`1 {"cid":"$A"}`, `2 {"cid":"$B"}`},
 	"{\"cid\":\"$A\"\n$B\n{\"cid\":\"\n$A":                                          {"1 error: the line is not a valid JSON pin object", `2 {"cid":"$B"}`, "3 error: the line is not a valid JSON pin object", `4 {"cid":"$A"}`},

@@ -102,6 +102,22 @@ func (s *scanner) lookingAt(tokens ...string) int {
 	return n
 }
 
+// atBracketedText reports whether the [ that comes next begins a link, as in Markdown, and not a JSON array.
+func (s *scanner) atBracketedText() bool {
+	for n := 2; ; n++ {
+		ahead, err := s.in.Peek(n)
+		if err != nil {
+			return false
+		}
+		switch b := ahead[n-1]; {
+		case b == '\n', n == 2 && strings.IndexByte("{\"[] \t", b) >= 0:
+			return false
+		case b == ']':
+			return true
+		}
+	}
+}
+
 // restOfLine returns the line without its ending, valid until the next call. A line that a
 // read error interrupts is not returned: its beginning could name another pin.
 func (s *scanner) restOfLine() ([]byte, error) {
@@ -134,7 +150,7 @@ func (s *scanner) value() ([]byte, error) {
 		return text, nil
 	}
 	var text []byte
-	depth, quoted, escaped := 0, false, false
+	depth, quoted, escaped, limit := 0, false, false, maxEntry
 	for len(text) == 0 || (depth > 0 || quoted) && !(s.atLineStart && (quoted || s.atEntry())) {
 		b, err := s.readByte()
 		if errors.Is(err, io.EOF) {
@@ -143,7 +159,10 @@ func (s *scanner) value() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if len(text) <= maxEntry {
+		if len(text) == maxEntry && mayBePage(text) {
+			limit = maxPage
+		}
+		if len(text) <= limit {
 			text = append(text, b)
 		}
 		switch {
@@ -159,7 +178,7 @@ func (s *scanner) value() ([]byte, error) {
 			depth--
 		}
 	}
-	if len(text) > maxEntry {
+	if len(text) > limit {
 		return nil, nil
 	}
 	return bytes.TrimSpace(text), nil

@@ -16,7 +16,7 @@ import (
 var (
 	referenceColumns = [][]string{
 		{"cid", "cids", "contentid", "contentidentifier", "ipfscid", "rootcid", "pincid", "ipfspinhash", "ipfshash"},
-		{"cidv1"}, {"cidv0"}, {"hash"}, {"ipfspath"}, {"path"}, {"url", "gatewayurl", "link"},
+		{"cidv1"}, {"cidv0"}, {"hash"}, {"ipfspath"}, {"path"}, {"url", "gatewayurl", "link"}, {"root"},
 	}
 	nameColumns   = [][]string{{"name", "pinname"}, {"filename"}, {"title"}, {"label"}}
 	expiryColumns = []string{"expires", "expiresat", "expiry", "expirydate", "expiration", "expirationdate"}
@@ -109,7 +109,7 @@ func (t *table) mapColumns() (ignored []string, _ error) {
 		column := optionColumn{index: i}
 		prefix, key, _ := strings.Cut(strings.Replace(name, "metadata.", "meta-", 1), "-")
 		switch {
-		case i == t.reference || i == t.kind || name == "":
+		case i == t.reference || i == t.kind || name == "" || name == keyUnpinned:
 			continue
 		case prefix == "meta" && key != "":
 			column.param, column.key = findParam("metakey"), key
@@ -162,6 +162,9 @@ func (r *Reader) takeRow(line int, text string) error {
 	}
 	if len(cells) > len(t.header) {
 		r.fail(line, fmt.Errorf("the row has %d cells and the header has %d; name every column, and put a cell that contains %q in quotes", len(cells), len(t.header), t.delimiter))
+		return nil
+	}
+	if r.skipUnpinned(cell(cells, slices.Index(t.header, keyUnpinned))) {
 		return nil
 	}
 	kind := strings.ToLower(cell(cells, t.kind))

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 )
 
 // readText reads a line that is not JSON.
@@ -76,7 +76,7 @@ func (r *Reader) takeComment(line int, text string) error {
 // takeOtherLine handles a line that is more than a CID or a path when no header was read.
 func (r *Reader) takeOtherLine(line int, raw string) error {
 	text := strings.TrimSpace(raw)
-	if r.takeKuboLine(line, text) || len(text) == len("sep=;") && strings.HasPrefix(text, "sep=") {
+	if r.takeKuboLine(line, text) || r.takeRemotePin(line, raw) || len(text) == len("sep=;") && strings.HasPrefix(text, "sep=") {
 		return nil
 	}
 	if taken, err := r.takeRowWithoutHeader(line, text); taken || err != nil {
@@ -148,31 +148,14 @@ func isCid(text string) bool {
 	return err == nil
 }
 
-// parseReference parses a CID, a path, or the URL of a path or subdomain gateway.
+// parseReference parses a CID, a path, or a pasted link to one.
 func parseReference(text string) (api.BulkLine, error) {
-	if lower := strings.ToLower(text); strings.HasPrefix(lower, "http://") || strings.HasPrefix(lower, "https://") {
-		var err error
-		if text, err = gatewayPath(text); err != nil {
-			return api.BulkLine{}, err
-		}
+	line, err := api.ParseBulkText(text, false, api.PinOptions{})
+	if err == nil {
+		return line, nil
+	}
+	if text, err = reported.Literal(text); err != nil {
+		return api.BulkLine{}, err
 	}
 	return api.ParseBulkText(text, false, api.PinOptions{})
-}
-
-// gatewayPath returns the content path of a gateway URL. Its error does not quote the URL,
-// which may contain a password or a token.
-func gatewayPath(text string) (string, error) {
-	if at, err := url.Parse(text); err == nil {
-		labels := strings.Split(at.Hostname(), ".")
-		switch {
-		case len(labels) > 2 && labels[1] == "ipfs" && isCid(labels[0]):
-			return "/ipfs/" + labels[0] + at.Path, nil
-		case len(labels) > 2 && labels[1] == "ipns":
-			// A DNSLink name is inlined: - stands for a dot, and -- for a hyphen.
-			return "/ipns/" + strings.NewReplacer("--", "-", "-", ".").Replace(labels[0]) + at.Path, nil
-		case strings.HasPrefix(at.Path, "/ipfs/"), strings.HasPrefix(at.Path, "/ipns/"):
-			return at.Path, nil
-		}
-	}
-	return "", errors.New("not a gateway URL; expected https://HOST/ipfs/CID or https://CID.ipfs.HOST")
 }
