@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 func debugCommand(p *program) *cli.Command {
@@ -58,7 +59,7 @@ func (p *program) debugBundle(c *cli.Context) error {
 		return usagef("--profile: %q is not a duration from 0s to 1m, such as 10s", c.String("profile"))
 	}
 	path := cmp.Or(c.String("output"), ops.BundleName(time.Now()))
-	switch info, err := os.Lstat(path); {
+	switch info, err := os.Stat(path); {
 	case path == "-" || err == nil && !info.Mode().IsRegular():
 		return usagef("--output: %q is not a regular file; give a file name, such as debug.zip", path)
 	case err == nil && !c.Bool("force"):
@@ -78,28 +79,27 @@ func (p *program) debugBundle(c *cli.Context) error {
 
 // saveBundle gives the file its name only once it is a complete archive.
 func (p *program) saveBundle(ctx context.Context, req api.BundleRequest, path string) (saved savedBundle, _ error) {
-	file, err := os.CreateTemp(filepath.Dir(path), ".holdfast-debug-*") // mode 0600
-	if err != nil {
-		return saved, usagef("cannot write to %q: %v; choose another directory with --output", filepath.Dir(path), errors.Unwrap(err))
-	}
-	defer os.Remove(file.Name()) // these two fail harmlessly after success
-	defer file.Close()
-	body, err := p.cluster.DebugBundle(ctx, req)
-	if err != nil {
-		return saved, err
-	}
-	defer body.Close()
-	if saved.Bytes, err = io.Copy(file, body); err != nil {
-		return saved, fmt.Errorf("the bundle was not saved: %w", err)
-	}
-	if saved.BundleManifest, err = readBundleManifest(file, saved.Bytes); err != nil {
-		return saved, api.Errorf(api.CodeUnavailable, "the response is not a complete bundle: %w; try again", err)
-	}
-	if err := errors.Join(file.Sync(), file.Close()); err != nil {
-		return saved, err
+	began := false
+	err := atomicfile.Rewrite(path, atomicfile.Secret, func(file *os.File) error {
+		began = true
+		body, err := p.cluster.DebugBundle(ctx, req)
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		if saved.Bytes, err = io.Copy(file, body); err != nil {
+			return fmt.Errorf("the bundle was not saved: %w", err)
+		}
+		if saved.BundleManifest, err = readBundleManifest(file, saved.Bytes); err != nil {
+			return api.Errorf(api.CodeUnavailable, "the response is not a complete bundle: %w; try again", err)
+		}
+		return nil
+	})
+	if !began {
+		return saved, usagef("cannot write to %q: %v; choose another directory with --output", filepath.Dir(path), cmp.Or(errors.Unwrap(err), err))
 	}
 	saved.File = path
-	return saved, os.Rename(file.Name(), path)
+	return saved, err
 }
 
 func readBundleManifest(file io.ReaderAt, size int64) (manifest api.BundleManifest, _ error) {

@@ -23,14 +23,14 @@ func getCommand(p *program) *cli.Command {
 		Usage:     "Download a stored file or directory",
 		ArgsUsage: "PATH",
 		Description: contentPathHelp + "\n\nThe download appears under its name only when it is complete, and is removed after an error " +
-			"or an interrupt. Stored names cannot lead outside the target, and symlinks are created but never followed.\n\n" +
+			"or an interrupt. Stored names cannot lead outside the target, and symlinks are created but followed only in --output.\n\n" +
 			"Examples:\n  cluster-ctl get CID/photos\n  cluster-ctl get -o report.pdf CID\n  cluster-ctl get --format car -o - CID > site.car",
 		Flags: []cli.Flag{
 			pinNameFlag(),
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, TakesFile: true, DefaultText: "the last segment of PATH, or --name with _ for each slash",
 				Usage: "save as `TARGET`; a single file goes inside an existing directory, and - writes an archive to stdout"},
 			&cli.StringFlag{Name: "format", Value: "files", Usage: "`FORMAT` to save: files, tar, or car for the blocks of any DAG"},
-			&cli.BoolFlag{Name: "force", Usage: "overwrite existing files; other files in an existing directory are kept"},
+			&cli.BoolFlag{Name: "force", Usage: "overwrite existing files, which keep their mode and owner; other files in an existing directory are kept"},
 			&cli.BoolFlag{Name: "preserve-permissions", Usage: "set the stored permissions regardless of the umask, also on existing directories, as 'ipfs get' does"},
 		},
 		Action: p.get,

@@ -103,7 +103,11 @@ func setSecret(path string, in io.Reader) error {
 	} else if err := checkUsers(text); err != nil {
 		return err
 	}
-	return atomicfile.ReplacePrivate(path, []byte(text+"\n"))
+	privacy := atomicfile.Private // the peers may run as other users, and need the access that they have
+	if info, err := os.Stat(path); err == nil && info.Size() == 0 {
+		privacy = atomicfile.Secret
+	}
+	return atomicfile.RewriteBytes(path, privacy, []byte(text+"\n"))
 }
 
 // checkUsers returns an error unless a peer can start with a text as its file of users.

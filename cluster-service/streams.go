@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
@@ -76,16 +74,12 @@ func (s streams) confirm(question string, inputIsPins bool) error {
 	return errors.New("nothing was changed")
 }
 
-// writeOutput writes a file atomically, as backup.WriteFile does. An existing special file, such as
-// /dev/null or a pipe, is written to directly, because replacing it could break the machine. For a
-// symlink, the target is replaced.
+// writeOutput writes a file as backup.WriteUserFile does. An existing special file, such as
+// /dev/null or a pipe, is written to directly.
 func writeOutput(path string, write func(io.Writer) error) error {
 	info, err := os.Stat(path)
 	if err != nil || info.Mode().IsRegular() {
-		if path, err = linkTarget(path); err != nil {
-			return err
-		}
-		return backup.WriteFile(vfs.Default, path, write)
+		return backup.WriteUserFile(path, write)
 	}
 	out, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
@@ -96,28 +90,4 @@ func writeOutput(path string, write func(io.Writer) error) error {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	return nil
-}
-
-// linkTarget follows the symlinks of path to a file that need not exist yet.
-func linkTarget(path string) (string, error) {
-	const maxLinks = 40 // as on Linux
-	at := path
-	for range maxLinks {
-		dir, name := filepath.Split(at)
-		dir, err := filepath.EvalSymlinks(dir + ".")
-		if err != nil {
-			return "", fmt.Errorf("write %s: %w", path, err)
-		}
-		at = filepath.Join(dir, name)
-		if info, err := os.Lstat(at); err != nil || info.Mode()&os.ModeSymlink == 0 {
-			return at, nil
-		}
-		if at, err = os.Readlink(at); err != nil {
-			return "", err
-		}
-		if !filepath.IsAbs(at) {
-			at = dir + string(filepath.Separator) + at // Join would drop "link/.." without following the link
-		}
-	}
-	return "", fmt.Errorf("write %s: its symlinks form a loop; name another file", path)
 }

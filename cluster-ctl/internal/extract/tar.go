@@ -21,7 +21,8 @@ func Tar(ctx context.Context, r io.Reader, to Target) (Result, error) {
 	if err != nil {
 		return Result{}, truncated(err)
 	}
-	return save(ctx, to, top.Typeflag == tar.TypeDir, func(t *tree) error {
+	kinds := map[byte]fs.FileMode{tar.TypeDir: fs.ModeDir, tar.TypeSymlink: fs.ModeSymlink}
+	return save(ctx, to, kinds[top.Typeflag], func(t *tree) error {
 		t.top = strings.TrimSuffix(top.Name, "/")
 		for header, name := top, stagedName; ctx.Err() == nil; {
 			if err := t.add(name, header, in); err != nil {

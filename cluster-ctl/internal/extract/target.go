@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // Target says where to save a download.
@@ -19,7 +21,7 @@ type Target struct {
 	// merged into it, and anything else is saved inside it as Name. Empty means Name in the working directory.
 	Path string
 	Name string // one path segment
-	// Overwrite allows replacing files, and merging into a directory that is not empty.
+	// Overwrite allows replacing files, which keep their mode and owner, and merging into a directory that is not empty.
 	Overwrite bool
 	// IgnoreUmask sets permissions exactly as the archive states them.
 	IgnoreUmask bool
@@ -37,7 +39,7 @@ var ErrExists = errors.New("already exists")
 
 // File saves r as one file.
 func File(ctx context.Context, r io.Reader, to Target) (Result, error) {
-	return save(ctx, to, false, func(t *tree) error { return t.addFile(stagedName, 0o644, r) })
+	return save(ctx, to, 0, func(t *tree) error { return t.addFile(stagedName, 0o644, r) })
 }
 
 // stagedName is the name of the download inside the temporary directory.
@@ -48,9 +50,10 @@ type place struct{ dir, name string }
 
 func (p place) String() string { return filepath.Join(p.dir, p.name) }
 
-// locate resolves the target for a directory or for other content. It follows symlinks only in
+// locate resolves the target for content of a type. It follows symlinks only in
 // to.Path, which the user chose.
-func (to Target) locate(isDir bool) (place, error) {
+func (to Target) locate(kind fs.FileMode) (_ place, err error) {
+	isDir := kind.IsDir()
 	if info, err := os.Stat(to.Path); err == nil && info.IsDir() {
 		if isDir {
 			return place{to.Path, "."}, nil
@@ -67,6 +70,11 @@ func (to Target) locate(isDir bool) (place, error) {
 	if path != to.Path && !isDir {
 		return place{}, fmt.Errorf("there is no directory %s; create it first", to.Path)
 	}
+	if info, absent := os.Lstat(path); absent == nil && info.Mode().Type() == fs.ModeSymlink && kind.IsRegular() && to.Overwrite {
+		if path, err = atomicfile.Resolve(path); err != nil {
+			return place{}, err
+		}
+	}
 	dir, name := filepath.Split(path)
 	return place{cmp.Or(dir, "."), name}, nil
 }
@@ -80,8 +88,8 @@ func checkName(name string) error {
 }
 
 // save calls fill to build the download in a temporary directory, and moves it to the target.
-func save(ctx context.Context, to Target, isDir bool, fill func(*tree) error) (_ Result, err error) {
-	at, err := to.locate(isDir)
+func save(ctx context.Context, to Target, kind fs.FileMode, fill func(*tree) error) (_ Result, err error) {
+	at, err := to.locate(kind)
 	if err != nil {
 		return Result{}, err
 	}
@@ -90,11 +98,14 @@ func save(ctx context.Context, to Target, isDir bool, fill func(*tree) error) (_
 		return Result{}, err
 	}
 	defer root.Close()
-	m := &move{root: root, dir: at.dir, overwrite: to.Overwrite, merged: map[string]bool{}, temporary: ".holdfast-" + rand.Text()[:10] + ".partial"}
-	if err := m.checkTarget(at.name, isDir); err != nil {
+	m := &move{root: root, dir: at.dir, overwrite: to.Overwrite, exact: to.IgnoreUmask, merged: map[string]bool{}, temporary: ".holdfast-" + rand.Text()[:10] + ".partial"}
+	if err := m.checkTarget(at.name, kind.IsDir()); err != nil {
 		return Result{}, err
 	}
 	if err := root.Mkdir(m.temporary, 0o700); err != nil {
+		if old, _ := root.Lstat(at.name); old != nil && old.Mode().IsRegular() && kind.IsRegular() && atomicfile.IsReadOnly(err) && m.isWritable(at.name) {
+			return saveElsewhere(ctx, root, at.name, fill)
+		}
 		return Result{}, fmt.Errorf("cannot write to %s: %w", at.dir, err)
 	}
 	t := &tree{exact: to.IgnoreUmask, result: Result{Path: at.String()}}
@@ -120,8 +131,10 @@ type move struct {
 	root      *os.Root
 	dir       string // path of root, for messages
 	overwrite bool
+	exact     bool // see Target.IgnoreUmask
 	temporary string
 	done      []rename
+	copies    []rename        // files to overwrite after all renames
 	merged    map[string]bool // the directories that existed before
 	stranded  bool            // a replaced file is still in the temporary directory
 }
@@ -171,6 +184,9 @@ func (m *move) commit(name string) error {
 	if err == nil {
 		err = m.merge(staged, name, info.IsDir())
 	}
+	for i := 0; err == nil && i < len(m.copies); i++ {
+		err = copyInto(m.root, m.root, m.copies[i])
+	}
 	for i := len(m.done) - 1; err != nil && i >= 0; i-- {
 		if undo := m.root.Rename(m.done[i].to, m.done[i].from); undo != nil {
 			m.stranded, err = true, errors.Join(err, undo)
@@ -190,11 +206,13 @@ func (m *move) merge(from, to string, isDir bool) error {
 		return m.mergeEntries(from, to)
 	}
 	if old != nil {
-		if err := m.rename(to, filepath.Join(m.temporary, fmt.Sprint("old-", len(m.done)))); err != nil {
-			return err
-		}
+		return m.replace(from, to, old)
 	}
 	return m.rename(from, to)
+}
+
+func (m *move) moveAside(name string) error {
+	return m.rename(name, filepath.Join(m.temporary, fmt.Sprint("old-", len(m.done))))
 }
 
 func (m *move) mergeEntries(from, to string) error {

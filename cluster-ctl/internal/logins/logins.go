@@ -109,7 +109,7 @@ func decode(text string, file *File) error {
 	return decoder.Decode(file)
 }
 
-// Update applies change to the file at path and replaces it atomically, with mode 0600. Processes take
+// Update applies change to the file at path and rewrites it as a secret. Processes take
 // turns, so that a login cannot undo a concurrent logout. If change fails, the file is not written.
 func Update(ctx context.Context, path string, change func(*File) error) error {
 	if path == "" {
@@ -130,9 +130,10 @@ func Update(ctx context.Context, path string, change func(*File) error) error {
 	if err := change(&file); err != nil {
 		return err
 	}
-	data, err := json.MarshalIndent(file, "", "  ")
+	data, err := json.Marshal(file)
 	if err != nil {
 		return err
 	}
-	return atomicfile.ReplacePrivate(path, append(data, '\n'))
+	old, _ := os.ReadFile(path) // only its layout is used
+	return atomicfile.RewriteBytes(path, atomicfile.Secret, textfile.UpdateJSON(old, data))
 }

@@ -172,5 +172,9 @@ func MayJoin(dir string) error {
 
 // WriteSettings writes the given non-default settings to service.json.
 func WriteSettings(dir string, settings map[string]any) error {
-	return WriteJSON(filepath.Join(dir, ConfigFile), config.Nest(settings))
+	path, err := atomicfile.Resolve(filepath.Join(dir, ConfigFile))
+	if err != nil {
+		return err
+	}
+	return WriteJSON(path, config.Nest(settings))
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // GuardRollback keeps earlier releases, which do not read inheritedFile, from running the peer without the
@@ -81,7 +83,7 @@ func addIPFSSettings(path string, values map[string]bool) error {
 		return err
 	}
 	var file, section map[string]json.RawMessage
-	if err := json.Unmarshal([]byte(text), &file); err != nil {
+	if err := json.Unmarshal([]byte(strings.TrimPrefix(text, "\ufeff")), &file); err != nil {
 		return err
 	}
 	if old, found := file["ipfs"]; found {
@@ -98,14 +100,18 @@ func addIPFSSettings(path string, values map[string]bool) error {
 	if file["ipfs"], err = json.Marshal(section); err != nil {
 		return err
 	}
-	return WriteJSON(path, file)
+	updated, err := json.Marshal(file)
+	if err != nil {
+		return err
+	}
+	return atomicfile.RewriteBytes(path, atomicfile.Private, textfile.UpdateJSON([]byte(text), updated))
 }
 
 // readEditable returns the text of a settings file, unless it is read-only or a link and so managed elsewhere.
 func readEditable(path string) (string, error) {
 	switch info, err := os.Lstat(path); {
 	case errors.Is(err, os.ErrNotExist):
-		return "{}", nil
+		return "{}\n", nil
 	case err != nil:
 		return "", err
 	case !info.Mode().IsRegular() || info.Mode()&0o200 == 0:
@@ -116,5 +122,5 @@ func readEditable(path string) (string, error) {
 		return "", err
 	}
 	data, err := io.ReadAll(file)
-	return strings.TrimPrefix(string(data), "\ufeff"), errors.Join(err, file.Close())
+	return string(data), errors.Join(err, file.Close())
 }
