@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/restore"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/secrets"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
 )
@@ -89,7 +90,7 @@ func restoreOptions(c *cli.Context) (o restore.Options, err error) {
 		return o, usagef("%v", err)
 	}
 	for _, text := range syntax.List(strings.Join(c.StringSlice("cid"), ",")) {
-		id, err := api.DecodeCid(strings.TrimPrefix(text, "/ipfs/"))
+		id, err := reported.Cid(text)
 		if err != nil {
 			return o, usagef("--cid: %v", err)
 		}

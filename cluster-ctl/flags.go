@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
@@ -98,7 +99,7 @@ func oneArg(c *cli.Context, what string) (string, error) {
 }
 
 func parseCid(text string) (api.Cid, error) {
-	c, err := api.ParseCid(text)
+	c, err := reported.Cid(text)
 	if err != nil {
 		return c, usagef("%v", err)
 	}
@@ -143,12 +144,13 @@ func pathArg(c *cli.Context) (string, error) {
 	return path, suggestName(c, text, err)
 }
 
-// parsePath validates a CID or path and returns it unchanged.
+// parsePath returns the CID or path of a pasted link.
 func parsePath(text string) (string, error) {
-	if _, _, err := api.ParsePath(text); err != nil {
+	path, err := reported.Literal(text)
+	if err != nil {
 		return "", usagef("%v", err)
 	}
-	return text, nil
+	return path, nil
 }
 
 // seconds is a flag value that accepts whole seconds, as ipfs-cluster-ctl does, or a duration.

@@ -95,8 +95,8 @@ func namePublishCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			req := api.NamePublish{Label: label, Previous: api.Path(c.String("previous"))}
-			if req.NameTarget, err = parseNameTarget(c, path); err != nil {
+			req := api.NamePublish{Label: label, Previous: api.Path(p.storedPath(c.Context, c.String("previous")))}
+			if req.NameTarget, err = parseNameTarget(c, p.storedPath(c.Context, path)); err != nil {
 				return err
 			}
 			if err := req.Validate(); err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 )
 
 type auditData struct {
@@ -25,7 +26,7 @@ func (v *request) audit() error {
 	query := api.AuditQuery{Namespace: v.namespaceOrAll(), Token: strings.TrimSpace(v.query.Get("token"))}
 	var err error
 	if text := strings.TrimSpace(v.query.Get("cid")); text != "" {
-		query.Cid, err = api.ParseCid(text)
+		query.Cid, err = reported.Cid(text)
 	}
 	if err == nil {
 		data.Rows, data.Pager, err = v.auditPage(ctx, query)

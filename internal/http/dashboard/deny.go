@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 )
 
 type denylistData struct {
@@ -29,7 +30,7 @@ func (v *request) findTakedown() error {
 	if err := v.permit(api.ScopeAdmin); err != nil {
 		return err
 	}
-	c, err := api.ParseCid(v.field("cid"))
+	c, err := reported.Cid(v.field("cid"))
 	if err != nil {
 		return err
 	}

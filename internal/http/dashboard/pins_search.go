@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 )
 
 // search is the query of the pins page.
@@ -37,7 +38,7 @@ func (v *request) parseSearch() (s search, err error) {
 		s.filter.Meta = map[string]string{key: value}
 	default:
 		text = strings.TrimSpace(text)
-		if s.cid, err = api.ParseCid(strings.TrimPrefix(text, "/ipfs/")); err != nil {
+		if s.cid, err = reported.Cid(text); err != nil {
 			s.cid, s.text = api.Cid{}, text
 		}
 	}
