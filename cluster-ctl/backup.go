@@ -5,10 +5,8 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
@@ -151,9 +149,9 @@ func backupRecipients(c *cli.Context) (keys []string, err error) {
 func retentionFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "keep-last", Usage: "keep the newest `N` snapshots"},
-		&cli.StringFlag{Name: "keep-daily", Usage: "keep the newest snapshot of each of `N` days that have one"},
-		&cli.StringFlag{Name: "keep-weekly", Usage: "keep the newest snapshot of each of `N` weeks that have one"},
-		&cli.StringFlag{Name: "keep-monthly", Usage: "keep the newest snapshot of each of `N` months that have one"},
+		&cli.StringFlag{Name: "keep-daily", Usage: "keep the newest snapshot of each of `N` days (UTC) that have one"},
+		&cli.StringFlag{Name: "keep-weekly", Usage: "keep the newest snapshot of each of `N` weeks (UTC) that have one"},
+		&cli.StringFlag{Name: "keep-monthly", Usage: "keep the newest snapshot of each of `N` months (UTC) that have one"},
 		&cli.StringFlag{Name: "keep-within", Usage: "keep the snapshots made within `DURATION` before the newest, such as 30d"},
 	}
 }
@@ -186,23 +184,6 @@ func decimalFlag(c *cli.Context, flag string, unset uint32) (uint32, error) {
 		return 0, usagef("--%s: expected a decimal integer such as 7, not %q", flag, c.String(flag))
 	}
 	return uint32(min(n, math.MaxUint32)), nil
-}
-
-// The unit m means months in restic and borg. Only after hours or before seconds does it clearly mean minutes.
-var (
-	unitM        = regexp.MustCompile(`(?i)[\d.][\s\pZ]*m(\PL|$)`)
-	clearMinutes = regexp.MustCompile(`(?i)h\pL*\PL+m|m\PL+s`)
-)
-
-func parseKeepWithin(text string) (time.Duration, error) {
-	if unitM.MatchString(text) && !clearMinutes.MatchString(text) {
-		return 0, usagef("--keep-within: the m in %q can mean months or minutes; write months as days, such as 183d for six, or minutes as in 6min", text)
-	}
-	within, err := syntax.Duration(text)
-	if err != nil || within < 0 {
-		return 0, usagef("--keep-within must be a positive duration such as 48h or 30d, not %q; write months and years as days", text)
-	}
-	return within, nil
 }
 
 // byteProgress returns a bar that appears at the first report, which tells the total.

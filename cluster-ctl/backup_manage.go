@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -147,6 +148,7 @@ func (p *program) backupPrune(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	p.warnOfRetention(c, keep, time.Now())
 	backup, err := p.openArchive(c, false)
 	if err != nil {
 		return err
