@@ -107,6 +107,9 @@ func (p *program) distPublish(c *cli.Context) error {
 	if publication.Releases, err = dist.ReadDir(c.Context, dir); err != nil {
 		return explainInterrupt(c.Context, err, "the site is unchanged")
 	}
+	if names, _ := dist.LeftOut(dir); len(names) > 0 { // ReadDir has reported any error
+		p.warn(fmt.Sprintf("subdirectories, dot files and files that publishing generates are left out of %s: %q", show.Name(dir), names))
+	}
 	bar := p.Bytes("sent", -1)
 	site.Progress = func(bytes uint64) { bar.Set(int64(bytes)) }
 	result, err := site.Publish(c.Context, publication, options)

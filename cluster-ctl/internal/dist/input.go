@@ -67,6 +67,22 @@ func ReadDir(ctx context.Context, dir string) ([]Input, error) {
 	return inputs, nil
 }
 
+// LeftOut returns the entries of a directory that ReadDir neither publishes nor checks: subdirectories,
+// dot files, and signatures and CIDs, which publishing generates.
+func LeftOut(dir string) (names []string, _ error) {
+	files, err := listFiles(dir)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		if name := entry.Name(); !slices.Contains(files, name) || isGenerated(name) && name != sumsFile && !strings.HasSuffix(name, ".sha512") {
+			names = append(names, name)
+		}
+	}
+	return names, err
+}
+
 // listFiles returns the names of the regular files in dir, following symbolic links.
 func listFiles(dir string) (names []string, err error) {
 	entries, err := os.ReadDir(dir)

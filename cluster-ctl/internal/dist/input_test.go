@@ -3,6 +3,8 @@ package dist
 import (
 	"crypto/sha512"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -115,4 +117,12 @@ func FuzzParsers(f *testing.F) {
 			t.Errorf("markup remains in %q", html)
 		}
 	})
+}
+
+func TestLeftOut(t *testing.T) {
+	dir := writeDir(t, map[string]string{linuxArchive: "", "notes.txt": "", sumsFile: "", "a.sha512": "", "a.cid": "", ".hidden": ""})
+	must(0, os.Mkdir(filepath.Join(dir, "docs"), 0o700))
+	if got := strings.Join(must(LeftOut(dir)), " "); got != ".hidden a.cid docs" {
+		t.Errorf("got %q", got)
+	}
 }
