@@ -3,11 +3,13 @@ package main
 import (
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 func nameCommand(p *program) *cli.Command {
@@ -21,10 +23,20 @@ func onlyNameFlag() cli.Flag {
 }
 
 func (p *program) printOwnedName(c *cli.Context, name api.OwnedName, err error) error {
+	p.warnOfTTL(name)
 	if c.Bool("quieter") {
 		return printResult(&p.Screen, name, err, func(w io.Writer, n api.OwnedName) { fmt.Fprintln(w, show.Name(n.Name)) })
 	}
 	return printResult(&p.Screen, name, err, show.OwnedName)
+}
+
+// warnOfTTL looks at the stored name, because a request may set one of the two times and keep the other.
+func (p *program) warnOfTTL(name api.OwnedName) {
+	if name.TTLSeconds > name.LifetimeSeconds {
+		text := func(seconds int64) string { return syntax.DurationText(time.Duration(seconds) * time.Second) }
+		p.warn(fmt.Sprintf("the TTL of %s is %s, but its records are valid for only %s, so a cached one can expire; "+
+			"publish it with a shorter --ttl or a longer --lifetime", show.Name(name.Label), text(name.TTLSeconds), text(name.LifetimeSeconds)))
+	}
 }
 
 // labelAnd returns a command's two arguments, of which what describes the second.
