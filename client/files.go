@@ -1,8 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"io"
+	"strings"
+	"sync/atomic"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
@@ -22,12 +25,47 @@ type Files struct {
 }
 
 // AddPaths uploads local files and calls emit for every output, like Add. If a file cannot be read,
-// or changes while it is read, nothing is pinned. Temporary files that vanish and an unreadable
-// lost+found are left out.
+// nothing is pinned. A file that changes meanwhile is stored as it was read, and the Warning of the
+// last output names it. Temporary files that vanish and an unreadable lost+found are left out.
 func (c *Client) AddPaths(ctx context.Context, files Files, params api.AddParams, emit func(api.AddedOutput) error) error {
 	files.Follow = files.Follow || params.Format == "car"
-	_, err := files.form().Send(ctx, func(body io.Reader, contentType string) error { return c.Add(ctx, body, contentType, params, emit) })
-	return err
+	form, outputs := files.form(), &warnedOutputs{emit: emit}
+	if emit != nil {
+		form.Incomplete, emit = outputs.warn, outputs.add
+	}
+	_, err := form.Send(ctx, func(body io.Reader, contentType string) error { return c.Add(ctx, body, contentType, params, emit) })
+	return cmp.Or(err, outputs.end())
+}
+
+// warnedOutputs adds warnings to the last output. To find that, it delays the outputs by one once there are warnings.
+type warnedOutputs struct {
+	emit     func(api.AddedOutput) error
+	warnings atomic.Pointer[[]string] // set by the goroutine that writes the form
+	held     *api.AddedOutput
+}
+
+func (w *warnedOutputs) warn(warnings []string) { w.warnings.Store(&warnings) }
+
+func (w *warnedOutputs) add(out api.AddedOutput) error {
+	if w.warnings.Load() == nil {
+		return w.emit(out)
+	}
+	if w.held != nil {
+		if err := w.emit(*w.held); err != nil {
+			w.held = nil
+			return err
+		}
+	}
+	w.held = &out
+	return nil
+}
+
+func (w *warnedOutputs) end() error {
+	if w.held == nil {
+		return nil
+	}
+	w.held.Warning = strings.TrimPrefix(w.held.Warning+"; "+strings.Join(*w.warnings.Load(), "; "), "; ")
+	return w.emit(*w.held)
 }
 
 // Check returns the errors of AddPaths that can be detected without reading file contents.

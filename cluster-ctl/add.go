@@ -43,10 +43,12 @@ func addCommand(p *program) *cli.Command {
 			}
 			a := &addRun{program: p, coded: c.String("erasure") != "", quiet: c.Bool("quiet"), quieter: c.Bool("quieter"), array: c.Bool("no-stream"), resume: c.Bool("resume"),
 				files: filetree.Form{Paths: c.Args().Slice(), Recursive: c.Bool("recursive"), Stdin: p.in,
-					Follow: c.Bool("dereference-args") || params.Format == "car", Options: filetree.Options{Hidden: c.Bool("hidden"), Settle: addSettle}}}
-			if a.files.Ignore, err = ignoreRules(c); err != nil {
+					Follow: c.Bool("dereference-args") || params.Format == "car", Options: filetree.Options{Hidden: c.Bool("hidden"), Settle: addSettle, Writers: &filetree.Writers{}}}}
+			rules, err := ignoreRules(c)
+			if err != nil {
 				return err
 			}
+			a.files.Ignore = rules.Ignores
 			wait := waitOptions{target: api.StatusPinned, wait: c.Bool("wait") || c.IsSet("wait-timeout"), timeout: c.Duration("wait-timeout")}
 			if wait.wait && params.NoPin {
 				return usagef("--wait cannot be combined with --no-pin: nothing would be pinned")
@@ -65,6 +67,7 @@ func addCommand(p *program) *cli.Command {
 			for _, text := range a.warnings {
 				a.warn(text)
 			}
+			a.warnOfRules(rules, a.files.Paths)
 			a.warnOfLinks()
 			if wait.wait && !a.last.Cid.Defined() {
 				return errors.New("--wait has nothing to wait for, because the CAR has no root; use it with the part that has the root")
@@ -92,8 +95,8 @@ func addFlags() []cli.Flag {
 		waitTimeoutFlag(),
 		&cli.BoolFlag{Name: "nocopy", Hidden: true},
 		&cli.BoolFlag{Name: "hidden", Aliases: []string{"H"}, Usage: "include files whose names start with a dot"},
-		&cli.StringSliceFlag{Name: "ignore", Usage: "leave out the entries of directories that match `RULE`, a line as in .gitignore; can be repeated"},
-		&cli.StringFlag{Name: "ignore-rules-path", TakesFile: true, Usage: "like --ignore, for each line of `FILE`"},
+		&cli.StringSliceFlag{Name: "ignore", KeepSpace: true, Usage: "leave out the entries of directories that match `RULE`, a line as in .gitignore; can be repeated"},
+		&cli.StringSliceFlag{Name: "ignore-rules-path", KeepSpace: true, TakesFile: true, Usage: "like --ignore, for each line of `FILE`; can be repeated"},
 		&cli.BoolFlag{Name: "dereference-args", Usage: "follow each PATH that is a symbolic link; links inside directories stay links"},
 	}
 }

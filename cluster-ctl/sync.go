@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/internal/dirsync"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
@@ -49,7 +50,7 @@ func syncCommand(p *program) *cli.Command {
 func syncFlags() []cli.Flag {
 	return slices.Concat([]cli.Flag{
 		&cli.IntFlag{Name: "keep", Value: 1, Usage: "keep the newest `NUMBER` versions, counting this one (0: all)"},
-		&cli.BoolFlag{Name: "force", Usage: "unpin older versions even if they are protected, or the source looks empty or unbuilt"},
+		&cli.BoolFlag{Name: "force", Usage: "publish, and unpin older versions, even if they are protected or the source looks empty, unbuilt or partly written"},
 		&cli.StringFlag{Name: "publish", Usage: "point the IPNS name with this `LABEL` to the new version; see 'name create'"},
 		&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; show the CID, the bytes to send, the versions to unpin, and why the run would fail"},
 	}, flagsNamed(addFlags(), "quieter", "hidden", "ignore", "ignore-rules-path", "wait", "wait-timeout"),
@@ -87,10 +88,7 @@ func (p *program) syncOptions(c *cli.Context) (o dirsync.Options, err error) {
 	if err != nil {
 		return o, usagef("cannot sync: %v", err)
 	}
-	o.Settle = syncSettle
-	if o.Ignore, err = ignoreRules(c); err != nil {
-		return o, err
-	}
+	o.Settle, o.Writers = syncSettle, &filetree.Writers{}
 	if o.Params, err = p.dagParamsFor(c, "unixfs"); err != nil {
 		return o, err
 	}
@@ -108,6 +106,11 @@ func (p *program) sync(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	rules, err := ignoreRules(c)
+	if err != nil {
+		return err
+	}
+	options.Ignore = rules.Ignores
 	progress := syncProgress{screen: &p.Screen, bar: &show.Progress{}}
 	quiet := c.Bool("quieter")
 	options.Progress = func(now dirsync.Progress) {
@@ -126,7 +129,7 @@ func (p *program) sync(c *cli.Context) error {
 	}
 	result, err := dirsync.Run(c.Context, p.cluster, options)
 	progress.bar.Close()
-	if errors.Is(err, dirsync.ErrIncomplete) {
+	if errors.Is(err, dirsync.ErrEmpty) {
 		return usagef("%v", err)
 	}
 	if err != nil && c.Err() != nil && !options.DryRun {
@@ -137,6 +140,9 @@ func (p *program) sync(c *cli.Context) error {
 			p.warn(warning)
 		}
 	}
+	p.warn(result.DotFiles)
+	p.warnOfRules(rules, nil)
+	p.warnOfTTL(result.OwnedName)
 	text := printSync
 	if quiet {
 		text = func(w io.Writer, r dirsync.Result) { fmt.Fprintln(w, r.Cid) }

@@ -13,12 +13,10 @@ import (
 	"github.com/ipfs/go-cid"
 	car "github.com/ipld/go-car/v2"
 	"github.com/ipld/go-car/v2/storage"
-
-	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
 )
 
 // errChanged means that the files no longer have the content that was scanned.
-var errChanged = filetree.ErrChanged
+var errChanged = errors.New("files keep changing; try again when they are complete, use a snapshot of them, or leave them out with --ignore")
 
 // vanishedError is the errChanged of a file that was gone at its second read.
 type vanishedError struct{ path string }

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
 )
 
 // ErrWouldFail marks the error of a dry run whose Result is complete.
@@ -29,7 +26,7 @@ func (r *run) begin(ctx context.Context) error {
 		return err
 	}
 	r.result.Published, r.namePins = name.Name, r.Publish != "" && pinsTarget(name)
-	r.published = name.Path
+	r.published, r.result.OwnedName = name.Path, name
 	check, err := fromCurrentPeer(func() (api.SyncCheck, error) { return r.cluster.SyncCheck(ctx, r.pin(), api.Cid{}, 0) })
 	if err == nil {
 		r.newOptions, r.scopes = !check.SameOptions, check.Scopes
@@ -38,86 +35,6 @@ func (r *run) begin(ctx context.Context) error {
 		}
 	}
 	return r.refuse(err)
-}
-
-const (
-	indexPage = "index.html"
-	// lookupTimeout bounds a look into a live version, whose holders may be lost.
-	lookupTimeout = 10 * time.Second
-)
-
-// checkSource refuses a tree that looks unmounted, unbuilt or partly deleted beside what it would replace.
-func (r *run) checkSource(ctx context.Context) error {
-	replaced := []string{string(r.published)}
-	if r.result.Previous.Defined() {
-		replaced = append(replaced, "/ipfs/"+r.result.Previous.String())
-	}
-	for _, live := range slices.Compact(replaced) {
-		if r.Force || live == "" || live == "/ipfs/"+r.result.Cid.String() {
-			continue
-		}
-		if err := r.checkAgainst(ctx, strings.TrimSuffix(live, "/")); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *run) checkAgainst(ctx context.Context, live string) error {
-	switch t := r.tree; {
-	case t.files == 0:
-		return ErrEmpty
-	case t.files < r.mostFiles/2 && t.bytes < r.mostBytes/2:
-		return fmt.Errorf("most files vanished during the run, so %w", ErrIncomplete)
-	case !t.hasContent && r.mayHaveContent(ctx, live):
-		return fmt.Errorf("the source has only empty files, dot files and links, so %w", ErrIncomplete)
-	}
-	for _, at := range r.tree.Vanished {
-		switch entry, err := r.lookUp(ctx, live+"/"+filetree.Below(r.Path, at)); {
-		case err != nil:
-			return fmt.Errorf("%q vanished; cannot check whether %s has it: %w", at, live, err)
-		case entry.Cid.Defined():
-			return fmt.Errorf("%q is part of %s and vanished during the run, so %w", at, live, ErrIncomplete)
-		}
-	}
-	if r.tree.hasIndex {
-		return nil
-	}
-	entry, err := r.lookUp(ctx, live+"/"+indexPage)
-	if entry.Type == api.EntryFile && entry.Size > 0 {
-		return fmt.Errorf("the source looks unbuilt: %s is missing, empty or a link, unlike in %s, so %w", indexPage, live, ErrIncomplete)
-	}
-	if code := api.CodeOf(err); r.failures < 2 && (code == api.CodeUnavailable || code == api.CodeRateLimited) {
-		return err
-	}
-	return nil // a version that stays unreadable must not prevent its repair
-}
-
-// lookUp returns the zero entry if there is none at the path.
-func (r *run) lookUp(ctx context.Context, at string) (api.Entry, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	entry, err := r.cluster.Stat(ctx, at)
-	if errors.Is(err, api.ErrNotFound) {
-		return api.Entry{}, nil
-	}
-	return entry, err
-}
-
-// mayHaveContent is tree.hasContent for a path in the cluster, and true if that cannot be read.
-func (r *run) mayHaveContent(ctx context.Context, at string) bool {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	for entry, err := range r.cluster.List(ctx, at, api.Page{}) {
-		switch {
-		case err != nil:
-			return true
-		case strings.HasPrefix(entry.Name, "."), entry.Type == api.EntrySymlink, entry.Type == api.EntryFile && entry.Size == 0:
-		case entry.Type != api.EntryDirectory || r.mayHaveContent(ctx, at+"/"+entry.Name):
-			return true
-		}
-	}
-	return false
 }
 
 // refuse returns err, unless a dry run reports it after its result.

@@ -34,14 +34,14 @@ func (r *run) finish(ctx context.Context) error {
 			return fmt.Errorf("cannot unpin the parts of the upload: %w", err)
 		}
 	}
-	if target := api.Path("/ipfs/" + r.result.Cid.String()); r.Publish != "" && name.Path != target {
+	if target := api.Path("/ipfs/" + r.result.Cid.String()); r.Publish != "" && name.Path != target && !r.doubt.published {
 		request := api.NamePublish{Label: r.Publish, Previous: cmp.Or(name.Path, api.NoPath),
 			NameTarget: api.NameTarget{Path: target, NoPin: !pinsTarget(name)}}
 		if _, err := r.cluster.PublishOwnedName(ctx, request); err != nil {
 			return fmt.Errorf("cannot publish it: %w", err)
 		}
 	}
-	if len(r.surplus(pins, r.result.Cid)) == 0 {
+	if r.doubt.reason != "" || len(r.surplus(pins, r.result.Cid)) == 0 {
 		return nil
 	}
 	old, err := r.cluster.SyncRetire(ctx, api.SyncRetention{Name: r.Params.Name, Keep: r.Keep, Force: r.Force, Newest: r.result.Cid})

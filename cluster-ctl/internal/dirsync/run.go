@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dagbuild"
+	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -48,8 +49,9 @@ type Options struct {
 	Progress  func(Progress) // never called concurrently; may be nil
 	Retrying  func(error)    // called when a step first fails and will be repeated; may be nil
 
-	Ignore func(below string, isDir bool) bool // as in filetree.Options
-	Settle time.Duration                       // as in filetree.Options; it also scales the pause between scans
+	Ignore  func(below string, isDir bool) bool // as in filetree.Options
+	Settle  time.Duration                       // as in filetree.Options; it also scales the pause between scans
+	Writers *filetree.Writers                   // as in filetree.Options
 }
 
 // Progress counts the bytes that have been read, and then those that have been sent.
@@ -73,6 +75,9 @@ type Result struct {
 	Warnings    []string  `json:"warnings,omitempty"`
 
 	OptionsChanged bool `json:"options_changed,omitempty"` // Cid equals Previous, but its pin gets other options
+
+	DotFiles  string        `json:"-"` // as in filetree.Report
+	OwnedName api.OwnedName `json:"-"` // that of Options.Publish, before the run
 }
 
 const (
@@ -80,11 +85,8 @@ const (
 	maxFailures = 10 // of one step; the pauses outlast the detection of a lost peer
 )
 
-// ErrIncomplete guards against replacing a version with the output of a failed build, or with an unused mount point.
-var ErrIncomplete = errors.New("the previous version stays; check the path, --hidden and --ignore, or replace it with --force")
-
-// ErrEmpty is the ErrIncomplete of a tree without files.
-var ErrEmpty = fmt.Errorf("the directory has no files, so %w", ErrIncomplete)
+// ErrEmpty guards against replacing a version with the output of a failed build, or with an unused mount point.
+var ErrEmpty = errors.New("the directory has no files, so the previous version stays; check the path, --hidden and --ignore, or replace it with --force")
 
 type run struct {
 	Options
@@ -99,6 +101,8 @@ type run struct {
 	refusal    error      // of the token, which a dry run reports after its result
 
 	mostFiles, mostBytes uint64 // of any scan
+	deleted              bool   // a scan ended with filetree.ErrDeleted
+	doubt                doubt
 
 	failures     int    // of the current step
 	sent, toSend uint64 // bytes of blocks
@@ -129,6 +133,8 @@ func Run(ctx context.Context, cluster Cluster, o Options) (Result, error) {
 	for _, text := range r.tree.Warnings {
 		r.warn(text)
 	}
+	r.reportDoubt()
+	r.result.DotFiles = r.tree.DotFiles
 	r.result.NewBytes = min(r.sent, r.tree.bytes)
 	r.result.ReusedBytes = r.tree.bytes - r.result.NewBytes
 	r.result.OptionsChanged = r.newOptions && r.result.Cid == r.result.Previous
@@ -141,7 +147,7 @@ func Run(ctx context.Context, cluster Cluster, o Options) (Result, error) {
 	return r.result, nil
 }
 
-// scanAndStore starts over when files change.
+// scanAndStore starts over when files change. The last scan stores files that are still being written as they are.
 func (r *run) scanAndStore(ctx context.Context, format *dagbuild.Format) (err error) {
 	var vanished []string
 	var copySince time.Time
@@ -150,12 +156,20 @@ func (r *run) scanAndStore(ctx context.Context, format *dagbuild.Format) (err er
 		if r.tree, err = scan(ctx, r.Options, format, copySince); err == nil {
 			r.result.Cid, r.result.Files = api.NewCid(r.tree.root), r.tree.files
 			r.mostFiles, r.mostBytes = max(r.mostFiles, r.tree.files), max(r.mostBytes, r.tree.bytes)
-			r.tree.AddVanished(vanished)
-			err = r.retry(ctx, r.store)
+			if r.tree.AddVanished(vanished); len(r.tree.Incomplete) > 0 && scans < maxScans {
+				vanished, err = r.tree.Vanished, errChanged
+			} else {
+				err = r.retry(ctx, r.store)
+			}
 			r.tree.spool.close()
 		}
-		if scans == maxScans || !errors.Is(err, errChanged) && !errors.Is(err, fs.ErrNotExist) {
+		deleted := errors.Is(err, filetree.ErrDeleted)
+		if scans == maxScans || !deleted && !errors.Is(err, errChanged) && !errors.Is(err, fs.ErrNotExist) {
 			return err
+		}
+		r.deleted = r.deleted || deleted
+		if scans == maxScans-1 { // the last scan must not depend on a second read of a file that keeps changing
+			copySince = began.Add(-time.Minute)
 		}
 		if gone, ok := errors.AsType[*vanishedError](err); ok { // the next scan may meet the next temporary file
 			vanished, copySince = append(vanished, gone.path), began.Add(-time.Minute)
@@ -173,10 +187,10 @@ func mayBeOlderPeer(err error) bool {
 
 // store pins the tree as the newest version.
 func (r *run) store(ctx context.Context) error {
-	if err := r.checkSource(ctx); err != nil {
-		return err
-	}
 	pins, err := r.cluster.SyncVersions(ctx, r.Params.Name)
+	if err == nil {
+		r.doubt, err = r.checkSource(ctx, pins)
+	}
 	if err == nil && r.refusal == nil {
 		err = r.refuse(r.checkScopes(pins, r.result.Cid))
 	}
@@ -193,7 +207,9 @@ func (r *run) store(ctx context.Context) error {
 	switch r.hasParts = slices.ContainsFunc(pins, isPart); {
 	case r.DryRun:
 		r.sent = sizeOf(r.tree.missing())
-		r.noteRetired(r.surplus(pins, r.result.Cid))
+		if r.doubt.reason == "" {
+			r.noteRetired(r.surplus(pins, r.result.Cid))
+		}
 		return nil
 	case base == r.result.Cid && listed(base, false) && !r.distrusted[base]:
 		check, _ := r.cluster.SyncCheck(ctx, r.pin(), base, r.tree.bytes) // only for its warning

@@ -27,6 +27,7 @@ func TestSync(t *testing.T) {
 		"trash-in-quota": testTrashInQuota, "just-stored": testJustStored, "weaker-options": testWeakerOptions, "cancelled": testCancelled,
 		"shared-content": testSharedContent, "shared-version": testSharedVersion, "kept-copies": testKeptCopies,
 		"torn": testTorn, "unbuilt": testUnbuilt, "temporary": testTemporaryFiles, "deleted": testDeleted,
+		"growing": testGrowing, "emptied-file": testEmptiedFile,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -267,10 +268,9 @@ func testChangingFile(t *testing.T, u *user) {
 			u.writeRandom("z", 100)
 		}
 	}
-	if _, err := u.try(); !errors.Is(err, errChanged) {
-		t.Errorf("a file that keeps changing: %v", err)
-	}
-	u.wantVersions(last.Cid)
+	got := must(u.try())(t) // the last scan copies the file
+	u.expect(got.Previous == last.Cid && got.Cid != last.Cid, "a file that is rewritten after each scan", got)
+	u.wantVersions(got.Cid)
 }
 
 // Another run overtakes this one before its upload, and then before its publication.

@@ -52,7 +52,7 @@ func scan(ctx context.Context, o Options, format *dagbuild.Format, copySince tim
 		o.Progress(Progress{Done: s.read, Blocks: spool.count})
 		return context.Cause(ctx)
 	}}
-	if s.tree.Report, err = filetree.Walk(ctx, o.Path, "root", filetree.Options{Hidden: o.Hidden, Ignore: o.Ignore, Settle: o.Settle}, s); err == nil {
+	if s.tree.Report, err = filetree.Walk(ctx, o.Path, "root", filetree.Options{Hidden: o.Hidden, Ignore: o.Ignore, Settle: o.Settle, Writers: o.Writers}, s); err == nil {
 		s.tree.root, err = s.entries[0].Cid, s.tree.index()
 	}
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -15,11 +16,59 @@ import (
 
 func (u *user) remove(name string) error { return os.RemoveAll(filepath.Join(u.Path, name)) }
 
-func (u *user) wantIncomplete(what string) {
+// wantKept checks that a run stores its version with a warning, and neither retires nor unpublishes one.
+func (u *user) wantKept(warning string) Result {
 	u.t.Helper()
-	if _, err := u.try(); !errors.Is(err, ErrIncomplete) {
-		u.t.Errorf("%s: got %v", what, err)
+	target := func() api.Path {
+		if u.Publish == "" {
+			return ""
+		}
+		return must(u.OwnedName(u.t.Context(), u.Publish))(u.t).Path
 	}
+	live := slices.DeleteFunc(must(u.SyncVersions(u.t.Context(), u.Params.Name))(u.t), func(v api.SyncVersion) bool { return v.Retired })
+	published := target()
+	got := must(u.try())(u.t)
+	after := must(u.SyncVersions(u.t.Context(), u.Params.Name))(u.t)
+	for _, old := range live {
+		u.expect(slices.ContainsFunc(after, func(v api.SyncVersion) bool { return v.Cid == old.Cid && !v.Retired }), warning+": kept", got)
+	}
+	u.expect(u.DryRun || after[0].Cid == got.Cid, warning+": stored", got)
+	u.expect(len(got.Retired) == 0 && got.Published == "" && target() == published, warning+": replaced", got)
+	u.expect(strings.Contains(fmt.Sprint(got.Warnings), warning) && strings.Contains(fmt.Sprint(got.Warnings), "--force"), warning, got)
+	return got
+}
+
+func testGrowing(t *testing.T, u *user) {
+	u.Publish = must(u.CreateOwnedName(t.Context(), "www"))(t).Label
+	log := u.writeRandom("log", 10<<10)
+	u.Progress = func(p Progress) {
+		if p.Blocks == 1 {
+			log = append(log, "line\n"...)
+			u.write("log", log)
+		}
+	}
+	first := must(u.try())(t)
+	u.expect(first.Published != "" && strings.Contains(fmt.Sprint(first.Warnings), `log" grew`), "nothing to replace", first)
+	got := u.wantKept(`log" grew`)
+	size := must(u.Stat(t.Context(), "/ipfs/"+got.Cid.String()+"/log"))(t).Size
+	u.expect(size == uint64(len(log)), "the size", got)
+	u.Force = true
+	got = must(u.try())(t)
+	u.expect(got.Published != "" && strings.Contains(fmt.Sprint(got.Warnings), `log" grew`), "forced", got)
+	u.wantVersions(got.Cid)
+}
+
+// The stored version of an emptied file does not make the next run retire the good one.
+func testEmptiedFile(t *testing.T, u *user) {
+	u.writeRandom("dump", 10)
+	u.Path = filepath.Join(u.Path, "dump")
+	u.sync()
+	u.write("", nil)
+	for _, u.DryRun = range []bool{true, false, false} {
+		u.wantKept("only empty files")
+	}
+	u.writeRandom("", 10)
+	u.wantVersions(u.sync().Cid)
 }
 
 // A copy truncates the file during the scan, and is complete before the upload.
@@ -32,11 +81,13 @@ func testTorn(t *testing.T, u *user) {
 		}
 	}
 	good := u.sync()
-	files := client.Files{Paths: []string{filepath.Join(u.Path, "f")}, Progress: func(int64) { u.write("f", nil) }}
-	if err := u.AddPaths(t.Context(), files, u.Params, func(api.AddedOutput) error { return nil }); !errors.Is(err, errChanged) {
-		t.Errorf("add: %v", err)
+	u.expect(len(good.Warnings) == 0, "complete at the second scan", good)
+	files := client.Files{Paths: []string{u.Path}, Recursive: true, Progress: func(int64) { u.write("f", nil) }}
+	var outputs []api.AddedOutput
+	check(t, u.AddPaths(t.Context(), files, u.Params, func(out api.AddedOutput) error { outputs = append(outputs, out); return nil }))
+	if len(outputs) != 2 || outputs[0].Warning != "" || !strings.Contains(outputs[1].Warning, `f" changed`) {
+		t.Errorf("add: %+v", outputs)
 	}
-	u.wantNamed("site", good.Cid)
 }
 
 func testUnbuilt(t *testing.T, u *user) {
@@ -44,19 +95,21 @@ func testUnbuilt(t *testing.T, u *user) {
 	u.writeRandom(indexPage, 10)
 	must(u.PublishOwnedName(t.Context(), api.NamePublish{Label: "www", NameTarget: api.NameTarget{Path: api.Path("/ipfs/" + u.add(false).String())}}))(t)
 	check(t, u.remove(indexPage))
-	u.wantIncomplete("no files")
+	u.wantKept("no files")
 	u.writeRandom("assets/a", 10)
-	u.wantIncomplete("no index")
+	u.wantKept("looks unbuilt")
 	u.write(indexPage, nil)
-	u.wantIncomplete("an empty index")
+	u.wantKept("looks unbuilt")
+	check(t, errors.Join(u.remove(indexPage), os.Symlink("assets/a", filepath.Join(u.Path, indexPage))))
+	u.wantKept("looks unbuilt")
 	u.Force = true
 	u.sync()
 	u.writeRandom(".gitignore", 10)
 	u.Force, u.Ignore = false, func(below string, _ bool) bool { return below == "assets/a" }
-	u.wantIncomplete("only placeholders")
+	u.wantKept("only empty files")
 	for _, u.Force = range []bool{true, false} { // dot files may follow dot files
 		u.writeRandom(".gitignore", 10)
-		must(u.try())(t)
+		u.wantVersions(must(u.try())(t).Cid)
 	}
 }
 
@@ -80,7 +133,7 @@ func testTemporaryFiles(t *testing.T, u *user) {
 
 func testDeleted(t *testing.T, u *user) {
 	u.writeRandom("old/f", 10)
-	good := u.sync()
+	u.sync()
 	for _, c := range []struct {
 		dir     string
 		files   int
@@ -95,7 +148,6 @@ func testDeleted(t *testing.T, u *user) {
 				check(t, u.remove(c.dir))
 			}
 		}
-		u.wantIncomplete(fmt.Sprint(c))
+		u.wantKept("during the run")
 	}
-	u.wantVersions(good.Cid)
 }

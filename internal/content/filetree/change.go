@@ -12,18 +12,28 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// ErrChanged means that what was read may be a part of a file, or a mix of two versions.
-var ErrChanged = errors.New("files keep changing; try again when they are complete, use a snapshot of them, or leave them out with --ignore")
+// ErrDeleted means that the walk has read only the remains of a tree.
+var ErrDeleted = errors.New("its files were deleted or replaced while it was read; try again when it is complete")
 
-// errDeleted is no ErrChanged, because another walk would take the remains for the whole.
-var errDeleted = errors.New("its files were deleted or replaced while it was read; try again when it is complete")
+const (
+	// recentAge is the age up to which the size of a file is checked again at the end of the walk.
+	recentAge = 2 * time.Second
+	// activeAge is the age up to which a file that is open for writing counts as incomplete. A service keeps an idle log open for ever.
+	activeAge = time.Minute
+)
 
-// recentAge is the age up to which a file may still have a writer.
-const recentAge = 2 * time.Second
+// The kinds of warning about a file that has a writer.
+const (
+	grewWarning    = "grew while it was read, so only its beginning is stored; repeat when it is complete, or leave it out with --ignore"
+	changedWarning = "changed while it was read, so the stored copy may be partial or mix two versions; use a snapshot, or leave it out with --ignore"
+	openWarning    = "is open for writing in another program, so the stored copy may be partial; repeat when it is complete, or leave it out with --ignore"
+	idleWarning    = "is open for writing in another program, but has not changed for over a minute; check that it is complete"
+)
 
 type recentFile struct {
-	path string
-	info fs.FileInfo
+	path   string
+	info   fs.FileInfo
+	warned bool
 }
 
 // inode reveals a write after which the modification time was set back, as by cp -p.
@@ -32,41 +42,55 @@ type inode struct {
 	links   uint64
 }
 
-func changedError(at string) error {
-	return ReadError(fmt.Errorf("%q changed while it was read: %w", at, ErrChanged))
+func changeWarning(before, after fs.FileInfo) string {
+	if after.Size() > before.Size() {
+		return grewWarning
+	}
+	return changedWarning
 }
 
-// readUnchanged calls read, and fails if a regular file was written meanwhile.
-func readUnchanged(file *os.File, read func() error) (fs.FileInfo, error) {
+// watchRead calls read, and returns a kind of warning if a regular file was written meanwhile.
+func watchRead(file *os.File, read func() error) (_ fs.FileInfo, warning string, _ error) {
 	before, err := file.Stat()
 	if err != nil {
-		return nil, ReadError(err)
+		return nil, "", ReadError(err)
 	}
 	if !before.Mode().IsRegular() {
-		return before, read()
+		return before, "", read()
 	}
 	old := inodeOf(file, before)
 	if err := read(); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	after, err := file.Stat()
 	if err != nil {
-		return nil, ReadError(err)
+		return nil, "", ReadError(err)
 	}
 	now := inodeOf(file, after) // losing a name also sets the change time, but leaves the content whole
 	if after.Size() != before.Size() || !after.ModTime().Equal(before.ModTime()) || now.links == old.links && now.changed != old.changed {
-		return nil, changedError(file.Name())
+		warning = changeWarning(before, after)
 	}
-	return before, nil
+	return before, warning, nil
 }
 
 func (w *walker) read(name string, file *os.File) error {
-	info, err := readUnchanged(file, func() error { return w.File(name, file) })
+	info, warning, err := watchRead(file, func() error { return w.File(name, file) })
 	if err != nil {
 		return err
 	}
-	if time.Since(info.ModTime()).Abs() < recentAge {
-		w.recent = append(w.recent, recentFile{file.Name(), info})
+	age := time.Since(info.ModTime()).Abs()
+	switch {
+	case warning != "" || !w.Writers.has(info):
+	case age < activeAge:
+		warning = openWarning
+	default:
+		w.warn(file.Name(), idleWarning)
+	}
+	if warning != "" {
+		w.warnIncomplete(file.Name(), warning)
+	}
+	if age < recentAge {
+		w.recent = append(w.recent, recentFile{file.Name(), info, warning != ""})
 	} else {
 		w.lastOld = file.Name()
 	}
@@ -85,8 +109,8 @@ func (w *walker) verify(ctx context.Context, root fs.FileInfo) error {
 	remains := w.lastOld != ""
 	for _, file := range w.recent {
 		now, err := os.Lstat(file.path)
-		if err == nil && os.SameFile(now, file.info) && now.Size() != file.info.Size() {
-			return changedError(file.path)
+		if err == nil && !file.warned && os.SameFile(now, file.info) && now.Size() != file.info.Size() {
+			w.warnIncomplete(file.path, changeWarning(file.info, now))
 		}
 		remains = remains || err == nil
 	}
@@ -94,8 +118,12 @@ func (w *walker) verify(ctx context.Context, root fs.FileInfo) error {
 		return nil
 	}
 	now, err := os.Lstat(w.root)
-	if err != nil || !os.SameFile(now, root) || len(w.report.Vanished) > 0 && !remains || slices.ContainsFunc(w.witnesses, isGone) {
-		return ReadError(fmt.Errorf("%q: %w", w.root, errDeleted))
+	replaced := err != nil || !os.SameFile(now, root)
+	if len(w.vanished) > 0 && (replaced || !remains || slices.ContainsFunc(w.witnesses, isGone)) {
+		return ReadError(fmt.Errorf("%q: %w", w.root, ErrDeleted))
+	}
+	if replaced {
+		w.warnIncomplete(w.root, "was replaced or deleted while it was read, so the stored copy may mix two versions; repeat when it is complete")
 	}
 	return nil
 }

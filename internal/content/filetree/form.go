@@ -22,16 +22,18 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Form is the body of an add. The fields beside Options are those of client.Files.
+// Form is the body of an add. The fields beside Options and Incomplete are those of client.Files.
 type Form struct {
 	Options
 	Paths             []string
 	Recursive, Follow bool
 	Stdin             io.Reader
 	Progress          func(bytes int64)
+	// Incomplete, if set, gets the warnings of Report.Incomplete, if there are any, before the form ends.
+	Incomplete func(warnings []string)
 }
 
-// Send calls request with the form, which ends with an error if a file cannot be read or has changed.
+// Send calls request with the form, which ends with an error if a file cannot be read.
 func (f Form) Send(ctx context.Context, request func(body io.Reader, contentType string) error) (warnings []string, _ error) {
 	roots, err := f.roots()
 	if err != nil {
@@ -104,7 +106,7 @@ func (f Form) walk(visit func(fs.DirEntry)) error {
 			if err != nil {
 				return err
 			}
-			if at != root.path && f.excludes(root.path, filepath.Dir(at), entry) {
+			if at != root.path && (f.hides(entry) || f.ignores(root.path, filepath.Dir(at), entry)) {
 				if entry.IsDir() {
 					return filepath.SkipDir
 				}
@@ -220,13 +222,14 @@ const chunkSize = 128 << 10
 
 // formWriter writes files as multipart form data.
 type formWriter struct {
-	files     Form
-	out       *bufio.Writer // batches writes, since each write to the pipe is costly
-	form      *multipart.Writer
-	buf       []byte // read buffer
-	read      int64
-	warnings  []string
-	lastFlush time.Time // time of the last periodic flush
+	files      Form
+	out        *bufio.Writer // batches writes, since each write to the pipe is costly
+	form       *multipart.Writer
+	buf        []byte // read buffer
+	read       int64
+	warnings   []string
+	incomplete []string  // some of warnings
+	lastFlush  time.Time // time of the last periodic flush
 }
 
 func newFormWriter(files Form, to io.Writer) *formWriter {
@@ -258,12 +261,22 @@ func (f *formWriter) writeRoots(ctx context.Context, roots []root) error {
 		if err != nil {
 			return err
 		}
-		f.warnings = append(f.warnings, report.Warnings...)
+		f.note(report)
+	}
+	if f.files.Incomplete != nil && len(f.incomplete) > 0 {
+		f.files.Incomplete(f.incomplete)
 	}
 	if err := f.form.Close(); err != nil {
 		return err
 	}
 	return f.out.Flush()
+}
+
+func (f *formWriter) note(report Report) {
+	f.warnings, f.incomplete = append(f.warnings, report.Warnings...), append(f.incomplete, report.Incomplete...)
+	if report.DotFiles != "" {
+		f.warnings = append(f.warnings, report.DotFiles)
+	}
 }
 
 func (f *formWriter) stdin() error {
@@ -272,11 +285,17 @@ func (f *formWriter) stdin() error {
 		in = os.Stdin
 	}
 	read := func() error { return f.content("", flushingReader{in, f.out}) }
-	if file, ok := in.(*os.File); ok {
-		_, err := readUnchanged(file, read)
-		return err
+	file, ok := in.(*os.File)
+	if !ok {
+		return read()
 	}
-	return read()
+	_, warning, err := watchRead(file, read)
+	if warning != "" {
+		var r reporter
+		r.warnIncomplete(file.Name(), warning)
+		f.note(r.report())
+	}
+	return err
 }
 
 // pipe writes the content of a pipe as it arrives, because a peer aborts an upload that stalls.

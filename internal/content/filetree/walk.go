@@ -3,7 +3,6 @@ package filetree
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -31,11 +30,15 @@ type Options struct {
 	Ignore func(below string, isDir bool) bool
 	// Settle is how long a file must keep its size after its last write to count as complete.
 	Settle time.Duration
+	// Writers, if set, finds the files that are open for writing.
+	Writers *Writers
 }
 
-func (o Options) excludes(root, dir string, e fs.DirEntry) bool {
-	return !o.Hidden && strings.HasPrefix(e.Name(), ".") || o.Ignore != nil && o.Ignore(Below(root, filepath.Join(dir, e.Name())), e.IsDir())
+func (o Options) ignores(root, dir string, e fs.DirEntry) bool {
+	return o.Ignore != nil && o.Ignore(Below(root, filepath.Join(dir, e.Name())), e.IsDir())
 }
+
+func (o Options) hides(e fs.DirEntry) bool { return !o.Hidden && strings.HasPrefix(e.Name(), ".") }
 
 // Below returns the path with slashes from the root of a walk to one of its entries.
 func Below(root, at string) string {
@@ -43,38 +46,18 @@ func Below(root, at string) string {
 	return filepath.ToSlash(below)
 }
 
-// Report is what a walk found besides the entries.
-type Report struct {
-	Warnings []string
-	Vanished []string // paths of the entries that were listed, and gone when their turn came
-}
-
-const vanishedWarning = "vanished and was left out"
-
-// AddVanished adds those files of an earlier walk that are still gone.
-func (r *Report) AddVanished(paths []string) {
-	for _, at := range paths {
-		if isGone(at) {
-			r.Vanished, r.Warnings = append(r.Vanished, at), append(r.Warnings, fmt.Sprintf("%q %s", at, vanishedWarning))
-		}
-	}
-}
-
-// maxWarnings bounds the warnings of one kind.
-const maxWarnings = 10
-
-// Walk visits the file, symbolic link or directory at a path. After an error, such as ErrChanged, the caller must
+// Walk visits the file, symbolic link or directory at a path. After an error, such as ErrDeleted, the caller must
 // discard all that was visited.
 func Walk(ctx context.Context, at, name string, o Options, v Visitor) (Report, error) {
 	info, err := os.Lstat(at)
 	if err != nil {
 		return Report{}, ReadError(err)
 	}
-	w := &walker{Visitor: v, Options: o, root: at, warned: map[string]int{}}
+	w := &walker{Visitor: v, Options: o, root: at}
 	if err = w.visit(ctx, at, name, info.Mode()); err == nil {
 		err = w.verify(ctx, info)
 	}
-	return w.report, err
+	return w.report(), err
 }
 
 // ReadError gives a code to an error of the local file system.
@@ -88,30 +71,19 @@ func ReadError(err error) error {
 type walker struct {
 	Visitor
 	Options
-	root   string
-	report Report
-	warned map[string]int // by kind
+	reporter
+	root string
 
 	recent    []recentFile
 	lastOld   string   // the last file that was read and is not recent
 	witnesses []string // lastOld at each vanished entry; they vanish too if the tree is being deleted
 }
 
-func (w *walker) warn(at, kind string) {
-	if w.warned[kind]++; w.warned[kind] > maxWarnings {
-		return
-	}
-	if w.warned[kind] == maxWarnings {
-		kind += " (further cases are not listed)"
-	}
-	w.report.Warnings = append(w.report.Warnings, fmt.Sprintf("%q %s", at, kind))
-}
-
 // unreadable skips an entry that could not be opened, or returns why the walk must end.
 func (w *walker) unreadable(at string, err error) error {
 	switch {
 	case at != w.root && errors.Is(err, fs.ErrNotExist):
-		w.report.Vanished = append(w.report.Vanished, at)
+		w.vanished = append(w.vanished, at)
 		if w.lastOld != "" {
 			w.witnesses = append(w.witnesses, w.lastOld)
 		}
@@ -153,7 +125,7 @@ func (w *walker) visit(ctx context.Context, at, name string, mode fs.FileMode) e
 		defer file.Close()
 		return w.read(name, file)
 	}
-	return api.Errorf(api.CodeInvalid, "%s is a pipe, socket or device, not a file, directory or symbolic link; remove it, or move it out of the directory", at)
+	return api.Errorf(api.CodeInvalid, "%s is a pipe, socket or device, not a file, directory or symbolic link; remove it, or leave it out with --ignore", at)
 }
 
 func (w *walker) directory(ctx context.Context, at, name string) error {
@@ -200,7 +172,11 @@ func (w *walker) list(at string) (entries []entry, _ error) {
 			return nil, err
 		}
 		for _, e := range batch {
-			if !w.excludes(w.root, at, e) {
+			switch {
+			case w.ignores(w.root, at, e):
+			case w.hides(e):
+				w.skipDotFile(filepath.Join(at, e.Name()))
+			default:
 				entries = append(entries, entry{e.Name(), e.Type()})
 			}
 		}

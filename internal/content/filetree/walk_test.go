@@ -41,14 +41,18 @@ func TestChangesDuringARead(t *testing.T) {
 		want    error
 		warning string
 	}{
-		"truncated":          {func() error { return os.Truncate("d/a", 0) }, ErrChanged, ""},
-		"overwritten":        {func() error { return write("d/a", "y", time.Now()) }, ErrChanged, ""},
+		"truncated":   {func() error { return os.Truncate("d/a", 0) }, nil, `a" changed`},
+		"overwritten": {func() error { return write("d/a", "y", time.Now()) }, nil, `a" changed`},
+		"appended":    {func() error { return write("d/a", "xy", time.Now()) }, nil, `a" grew`},
+		"swapped for its like": {func() error {
+			return errors.Join(os.CopyFS("copy", os.DirFS("d")), os.Rename("d", "old"), os.Rename("copy", "d"))
+		}, nil, `"d" was replaced`},
 		"renamed over":       {func() error { return os.Rename("new/a", "d/a") }, nil, ""},
 		"file vanished":      {func() error { return os.Remove("d/b") }, nil, `b" vanished`},
 		"directory vanished": {func() error { return os.RemoveAll("d/c") }, nil, `c" vanished`},
-		"emptied":            {func() error { return errors.Join(os.Remove("d/a"), os.Remove("d/b")) }, errDeleted, ""},
-		"deleted":            {func() error { return os.RemoveAll("d") }, errDeleted, ""},
-		"swapped":            {func() error { return errors.Join(os.Rename("d", "old"), os.Rename("new", "d")) }, errDeleted, ""},
+		"emptied":            {func() error { return errors.Join(os.Remove("d/a"), os.Remove("d/b")) }, ErrDeleted, ""},
+		"deleted":            {func() error { return os.RemoveAll("d") }, ErrDeleted, ""},
+		"swapped":            {func() error { return errors.Join(os.Rename("d", "old"), os.Rename("new", "d")) }, ErrDeleted, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
@@ -71,8 +75,8 @@ func TestFileThatIsReadBetweenTwoWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		check(t, write("d/a", "x", time.Now()))
 		time.AfterFunc(time.Second/2, func() { _ = os.Truncate("d/a", 2) })
-		if _, err := send(t, Form{Options: Options{Settle: time.Second}}); !errors.Is(err, ErrChanged) {
-			t.Errorf("got %v", err)
+		if warnings, err := send(t, Form{Options: Options{Settle: time.Second}}); err != nil || !strings.Contains(warnings, `a" grew`) {
+			t.Errorf("got %q, %v", warnings, err)
 		}
 	})
 }
@@ -84,8 +88,19 @@ func TestLinksThatLeave(t *testing.T) {
 		for i := range maxWarnings + 1 {
 			check(t, os.Symlink(target, fmt.Sprint("d/sub/", i)))
 		}
-		if warnings, err := send(t, Form{}); err != nil || (strings.Count(warnings, "leaves") == maxWarnings) != leaves {
+		if warnings, err := send(t, Form{}); err != nil || (strings.Count(warnings, "leaves") == maxWarnings && strings.Contains(warnings, "(and 1 more)")) != leaves {
 			t.Errorf("%s: %q, %v", target, warnings, err)
 		}
+	}
+}
+
+func TestDotFilesAreCounted(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for i := range 2 * maxWarnings {
+		check(t, write(fmt.Sprint("d/.", i), "", time.Time{}))
+	}
+	check(t, write("d/z/.well-known/a", "", time.Time{}))
+	if warnings, err := send(t, Form{}); err != nil || !strings.Contains(warnings, `.well-known"`) || !strings.Contains(warnings, "(and 11 more)") {
+		t.Errorf("got %q, %v", warnings, err)
 	}
 }

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package filetree
+
+func writableDescriptors() map[string][]string { return nil }
