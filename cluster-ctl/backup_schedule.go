@@ -86,6 +86,7 @@ func (p *program) setBackupSchedule(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	p.warnOfRetention(c, req.Keep, time.Now())
 	// A wrong address or token, or an older cluster, fails before the target is touched. A corrupt schedule can be replaced.
 	if _, err := p.cluster.BackupStatus(c.Context); err != nil && (!isPeerError(err) || api.CodeOf(err) != api.CodeInternal) {
 		return err
