@@ -104,18 +104,13 @@ func followArg(c *cli.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if address, err := reported.Parse(name); err == nil && address.Name() != "" && !isIPNSName(name) {
+	if address, err := reported.Parse(name); err == nil && address.Name() != "" {
 		name = address.Name()
 	}
 	if name, err = api.ParseIPNSName(name); err != nil {
 		return "", usagef("%v", err)
 	}
 	return name, nil
-}
-
-func isIPNSName(text string) bool {
-	_, err := api.ParseIPNSName(text)
-	return err == nil
 }
 
 // finishFollow waits for a follow if the flags ask for that, and prints it. A failing follow is an error
