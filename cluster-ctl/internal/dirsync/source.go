@@ -97,7 +97,7 @@ func (r *run) reportDoubt() {
 	var kept []string
 	if r.doubt.published {
 		r.result.Published = ""
-		kept = append(kept, fmt.Sprintf("this version is not published, and %s keeps its target", r.Publish))
+		kept = append(kept, fmt.Sprintf("this version is not published as %s", r.Publish))
 	}
 	if r.doubt.versions {
 		kept = append(kept, "no earlier version is retired")
