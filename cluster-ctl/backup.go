@@ -77,11 +77,15 @@ func (p *program) openArchive(c *cli.Context, create bool) (*archive.Archive, er
 	if err != nil {
 		return nil, usagef("--target: %v", err)
 	}
+	warn := func(text string) { p.Notef("warning: %s", show.Sentence(text)) }
 	cache, err := backupCacheDir(c.String("cache-dir"))
+	if err != nil && c.String("cache-dir") != "" {
+		warn(err.Error() + ". The default cache is used")
+		cache, err = backupCacheDir("")
+	}
 	if err != nil {
 		return nil, err
 	}
-	warn := func(text string) { p.Notef("warning: %s", show.Sentence(text)) }
 	return archive.Open(c.Context, opened, archive.Options{Cache: cache, Create: create, Warn: warn})
 }
 

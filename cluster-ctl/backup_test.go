@@ -62,6 +62,7 @@ func TestBackupCacheInTheHomeDirectory(t *testing.T) {
 	home, dir := t.TempDir(), t.TempDir()
 	t.Setenv("HOME", home)
 	t.Setenv("USERPROFILE", home)
+	t.Setenv("XDG_CACHE_HOME", home)
 	if err := os.CopyFS(dir, os.DirFS("../internal/archive/testdata/format1")); err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +71,7 @@ func TestBackupCacheInTheHomeDirectory(t *testing.T) {
 		var out strings.Builder
 		p := &program{in: strings.NewReader(""), Screen: show.Screen{Out: &out, Err: &out}}
 		p.run(t.Context(), []string{"cluster-ctl", "backup", "verify", "--target", dir, "--cache-dir", cache})
-		if !strings.Contains(out.String(), want) {
+		if !strings.Contains(out.String(), want) || !strings.Contains(out.String(), "no damage") {
 			t.Errorf("%s gives %q, want %q", cache, out.String(), want)
 		}
 	}
