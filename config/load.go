@@ -33,6 +33,8 @@ func Load(path string, environment func(string) (string, bool), flags map[string
 		if field := s.field(&e.Config); err == nil && source != "" {
 			if list, ok := field.(*users); ok && strings.HasSuffix(source, fileSuffix) {
 				*list, err = parseUsersFile(value)
+			} else if hidden, ok := field.(*secret); ok && value == "" && strings.HasSuffix(source, fileSuffix) {
+				*hidden, err = "", ambiguity("the file is empty, so no secret is set; write the secret into it, or unset the variable")
 			} else {
 				err = parseTrimmed(s.key, value, field)
 			}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 )
 
@@ -37,5 +38,16 @@ func TestStraySpacesInVariablesAndTheirFiles(t *testing.T) {
 	}
 	if got := load(map[string]string{"CLUSTER_IPFS_REPO": "ipfs "}).IPFSRepo; got != "ipfs " {
 		t.Errorf("the peer moves to the repository %q", got)
+	}
+}
+
+func TestBlankSecretFileIsReported(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(path, []byte(" \r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	e, err := Load("", env(map[string]string{"CLUSTER_RESTAPI_LIBP2P_SECRET_FILE": path}), nil)
+	if got := strings.Join(e.Warnings(), "\n"); err != nil || !strings.Contains(got, "LIBP2P_SECRET_FILE: the file is empty") {
+		t.Errorf("%q, %v", got, err)
 	}
 }

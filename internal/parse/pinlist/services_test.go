@@ -60,6 +60,7 @@ func TestListsOfOtherServices(t *testing.T) {
 		"the same in JSON":    {`{"Status":"pinned","Cid":"$A","Name":"a"}`, []string{namedA}},
 		"IPFS Cluster": {`{"replication_factor_min":0,"name":"a","shard_size":0,"user_allocations":null,"expire_at":"0001-01-01T00:00:00Z","metadata":null,` +
 			`"pin_update":null,"origins":[],"cid":{"/":"$A"},"type":"pin","allocations":[],"max_depth":-1,"reference":null}`, []string{namedA}},
+		"in a code block": {"```json\n{\"root\":\"$A\"}\n```", []string{`2 {"cid":"$A"}`}},
 		"links from mail": {"<https://ipfs.io/ipfs/$A>\n[report](https://$B.ipfs.dweb.link/a%20b)\n- hxxps://ipfs[.]io/ipfs/$A.\n\u200b$B\u00a0\nhttps://ipfs.io/ipfs/$A/a.\n" +
 			"https://ipfs.io/ipfs/$A/a/..\nreport.pdf",
 			[]string{`1 {"cid":"$A"}`, `2 {"path":"/ipfs/$B/a b"}`, `3 {"cid":"$A"}`, `4 {"cid":"$B"}`, `5 {"path":"/ipfs/$A/a."}`, "6 error: ", "7 error: "}},

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -11,6 +12,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 )
+
+// codeFence matches the lines around a list that was copied from Markdown.
+var codeFence = regexp.MustCompile("^```[a-z]*$")
 
 // readText reads a line that is not JSON.
 func (r *Reader) readText() error {
@@ -26,6 +30,9 @@ func (r *Reader) readText() error {
 	trimmed := bytes.TrimSpace(raw)
 	if !bytes.ContainsFunc(trimmed, func(c rune) bool { return !strings.ContainsRune(delimiters+`" `, c) }) {
 		return nil // a blank line, or a row of empty cells
+	}
+	if codeFence.Match(trimmed) {
+		return nil
 	}
 	if trimmed[0] == '#' {
 		return r.takeComment(line, string(raw))

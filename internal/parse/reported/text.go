@@ -36,7 +36,8 @@ var (
 
 // unwrap removes the spaces, invisible marks, markup, brackets, quotes and redirects around an address.
 func unwrap(text string) string {
-	for before := ""; before != text; {
+	const maxLayers = 16 // each costs a pass over the text
+	for before, layers := "", 0; before != text && layers < maxLayers; layers++ {
 		before = text
 		text = syntax.Trim(lead.ReplaceAllString(text, ""))
 		if target, ok := linkTarget(strings.TrimRight(text, punctuation)); ok {
