@@ -142,8 +142,7 @@ func (s *server) replaceClaim(w http.ResponseWriter, r *http.Request) {
 			options.UserAllocations = s.holders(ctx, view)
 		}
 	}
-	result, err := s.service.Pin(ctx, api.PinRequest{Cid: nextID.Cid, Options: options, RequestID: id + "/pin", Claim: nextID.Key,
-		Replacing: old.ID.Cid == nextID.Cid, Replaces: &old.ID})
+	result, err := s.service.Pin(ctx, api.PinRequest{Cid: nextID.Cid, Options: options, RequestID: id + "/pin", Claim: nextID.Key, Replacing: old.ID.Cid == nextID.Cid, Replaces: &old.ID})
 	if err == nil && result.Claim == nil {
 		err = api.Errorf(api.CodeConflict, "this request was first made before the cluster was upgraded; repeat it with a new Idempotency-Key")
 	}
