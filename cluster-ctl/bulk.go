@@ -10,6 +10,7 @@ import (
 	"iter"
 	"sync/atomic"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -37,6 +38,7 @@ type bulkRun struct {
 	*program
 	unpin     bool
 	force     bool            // override pin protection
+	resumed   bool            // it continues an unpin run, which may have removed some of the lines
 	confirmer *unpinConfirmer // set for unpins only
 	waiter    *listWait       // nil without --wait
 	options   api.PinOptions
@@ -50,6 +52,7 @@ type bulkRun struct {
 	acked   int         // number of the last input line that has a result; initially first-1
 	done    int
 	failed  int
+	absent  int // lines of an unpin that were not pinned; they count as done if resumed, and otherwise as failed
 }
 
 // newBulkRun parses the flags of fromFlags and waitFlags, and opens the input. The caller must close the returned Closer.
@@ -85,6 +88,11 @@ func (b *bulkRun) run(c *cli.Context) error {
 	if flushed := out.Flush(); err == nil && flushed != nil {
 		err = fmt.Errorf("write results: %w", flushed)
 	}
+	if refusal := b.confirmer.declined(); err == nil && refusal != nil {
+		b.Notef("stopped for a confirmation: %d done, %d failed. To unpin the rest, add --yes --resume-from %d --key %s",
+			b.done, b.failed, b.acked+1, show.Name(b.key))
+		return refusal
+	}
 	if err == nil {
 		err = b.finishInput()
 	}
@@ -100,6 +108,13 @@ func (b *bulkRun) run(c *cli.Context) error {
 		fmt.Fprintf(b.Out, "%d done, %d failed\n", b.done, b.failed)
 	}
 	err = b.waiter.wait(c.Context)
+	switch {
+	case b.resumed && b.absent > 0 && !b.JSON:
+		b.Notef("%s already unpinned", english.Plural(b.absent, "line was", "lines were"))
+	case !b.resumed && b.absent > 0 && b.absent == b.failed:
+		return both(api.Errorf(api.CodeNotFound, "%d of %d lines in %s were not pinned, perhaps because an earlier run has unpinned them; "+
+			"no other line failed", b.absent, b.failed+b.done, b.in.name), err)
+	}
 	if b.failed > 0 {
 		return both(api.Errorf(api.CodeInvalid, "%d of %d lines failed in %s", b.failed, b.failed+b.done, b.in.name), err)
 	}
@@ -122,14 +137,16 @@ func (b *bulkRun) send(c *cli.Context, bar *show.Progress, out *bufio.Writer) er
 	}
 	for ; lines != nil; lines = b.confirmer.retryLines() {
 		for result, err := range b.cluster.Bulk(c.Context, lines, b.key) {
+			var line api.BulkLine
 			again := false
 			if err == nil && b.confirmer != nil {
 				err = bar.Aside(func() (err error) {
-					again, err = b.confirmer.handleResult(result)
+					line, again, err = b.confirmer.handleResult(result)
 					return err
 				})
 			}
 			if err == nil && !again {
+				result = b.unpinListedName(c.Context, line, result)
 				err = errors.Join(b.waiter.addResult(result), b.show(result, bar, out))
 			}
 			if err != nil {
@@ -147,7 +164,12 @@ func (b *bulkRun) send(c *cli.Context, bar *show.Progress, out *bufio.Writer) er
 // show prints one result. With --enc json every result is a line on stdout; otherwise only failures
 // are printed, to stderr.
 func (b *bulkRun) show(result client.BulkResult, bar *show.Progress, out *bufio.Writer) error {
-	if result.Err == nil {
+	absent := b.unpin && result.Err != nil && result.Err.Code == api.CodeNotFound
+	if absent {
+		b.absent++
+	}
+	succeeded := result.Err == nil || absent && b.resumed
+	if succeeded {
 		b.done++
 	} else {
 		b.failed++
@@ -169,7 +191,7 @@ func (b *bulkRun) show(result client.BulkResult, bar *show.Progress, out *bufio.
 		_, err := out.Write(append(show.EscapeJSON(data), '\n'))
 		return err
 	}
-	if result.Err == nil {
+	if succeeded {
 		return nil
 	}
 	return bar.Aside(func() error {
@@ -228,7 +250,7 @@ func (b *bulkRun) line(record *pinlist.Record) api.BulkLine {
 	line.Force = line.Force || b.force
 	switch {
 	case b.unpin: // ignore the options, so that a pin listing is valid input
-		line.Unpin, line.Options = true, api.PinOptions{}
+		line.Unpin, line.Options = true, api.PinOptions{Name: line.Options.Name} // see unpinListedName
 	case line.Unpin:
 		line.Err = api.Errorf(api.CodeInvalid, `the line is an "unpin"; use 'cluster-ctl pin rm --from' for it`)
 	case record.Bare:

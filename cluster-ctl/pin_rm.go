@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -24,7 +25,9 @@ func pinRmCommand(p *program) *cli.Command {
 		Name:      "rm",
 		Usage:     "Unpin a CID or IPFS path",
 		ArgsUsage: "CID|PATH",
-		Description: "Removes the pin from the namespace. A CID loses all its names; with --name, it stays pinned under the others. " +
+		Description: "Removes the pin from the namespace. With --name, the CID stays pinned under its other names. " +
+			"Without, it loses them all; but if it has several and is a version of a sync or a follow, that needs --force. " +
+			"With --from, such a CID loses only the name on its line. " +
 			"If the namespace has a trash, the pin goes there, and 'cluster-ctl trash restore CID' brings it back. " +
 			"Blocks that no other pin needs stay on disk until 'cluster-ctl ipfs gc' runs " +
 			"or a peer is low on space.\n\nExamples:\n  cluster-ctl pin rm CID\n  cluster-ctl pin rm --name photos\n  cluster-ctl pin rm --from cids.txt --dry-run",
@@ -120,6 +123,7 @@ func (p *program) unpinFrom(c *cli.Context) error {
 	}
 	defer input.Close()
 	run.unpin, run.force = true, c.Bool("force")
+	run.resumed = c.IsSet("resume-from") && p.idempotencyKey(c) != ""
 	if c.Bool("dry-run") {
 		return run.preview(c)
 	}
@@ -181,50 +185,78 @@ type unpinConfirmer struct {
 	token string         // confirmation token for all further lines
 	sent  []api.BulkLine // lines that await a result, oldest first
 	retry []api.BulkLine
+
+	// refusal is set once the user has declined. No further line is sent, but those that were still get their results.
+	refusal error
 }
 
 // lines records each line and adds the token to it, if there is one.
 func (q *unpinConfirmer) lines(of iter.Seq[api.BulkLine]) iter.Seq[api.BulkLine] {
-	mark := func(line *api.BulkLine) {
+	mark := func(line *api.BulkLine) (send bool) {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		line.Confirm = q.token
 		q.sent = append(q.sent, *line)
+		return q.refusal == nil
 	}
 	return func(yield func(api.BulkLine) bool) {
 		for line := range of {
-			if mark(&line); !yield(line) {
+			if !mark(&line) || !yield(line) {
 				return
 			}
 		}
 	}
 }
 
-// handleResult consumes the next result and reports whether its line will be sent again.
-func (q *unpinConfirmer) handleResult(result client.BulkResult) (bool, error) {
+// handleResult consumes the next result, and returns its line and whether that must be sent again.
+func (q *unpinConfirmer) handleResult(result client.BulkResult) (line api.BulkLine, again bool, _ error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	line := q.sent[0]
-	q.sent = q.sent[1:]
+	line, q.sent = q.sent[0], q.sent[1:]
 	if result.Err == nil || result.Err.Code != api.CodeUnconfirmed {
-		return false, nil
+		return line, false, nil
 	}
-	if line.Confirm == q.token {
+	if line.Confirm == q.token && q.refusal == nil {
 		if line.Confirm == result.Err.Confirm {
-			return false, result.Err // rejected despite the right token
+			return line, false, result.Err // rejected despite the right token
 		}
-		if err := q.prompt(result.Err); err != nil {
-			return false, err
+		if q.refusal = q.prompt(result.Err); q.refusal == nil {
+			q.token = result.Err.Confirm
 		}
-		q.token = result.Err.Confirm
 	}
 	q.retry = append(q.retry, line)
-	return true, nil
+	return line, true, nil
+}
+
+// declined returns the refusal that the user has not confirmed, or nil. It accepts a nil receiver.
+func (q *unpinConfirmer) declined() error {
+	if q == nil {
+		return nil
+	}
+	return q.refusal
+}
+
+// unpinListedName removes the name that a line gives, if the unpin of its CID has left it pinned, and returns the
+// result to show. A CID with several names is only unpinned by name.
+func (p *program) unpinListedName(ctx context.Context, line api.BulkLine, result client.BulkResult) client.BulkResult {
+	if line.Options.Name == "" || line.Claim != nil || result.Warning() == "" {
+		return result
+	}
+	named, err := p.cluster.UnpinPath(ctx, line.Cid.String(), client.UnpinOptions{Name: line.Options.Name, Force: line.Force})
+	if err != nil { // the warning says what keeps the CID
+		return result
+	}
+	result.JSON, _ = json.Marshal(named.Pin) // it was just decoded
+	if named.Warning != "" {
+		warning, _ := json.Marshal(named.Warning) // strings always encode
+		result.JSON = fmt.Appendf(result.JSON[:len(result.JSON)-1], `,"warning":%s}`, warning)
+	}
+	return result
 }
 
 // retryLines returns the lines to send again, or nil if there are none. It accepts a nil receiver.
 func (q *unpinConfirmer) retryLines() iter.Seq[api.BulkLine] {
-	if q == nil || len(q.retry) == 0 {
+	if q == nil || len(q.retry) == 0 || q.refusal != nil {
 		return nil
 	}
 	lines := q.retry

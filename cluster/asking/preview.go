@@ -162,9 +162,10 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 	return out
 }
 
-// addOtherNames notes the further names that an unpin of the entire CID removes.
+// addOtherNames notes the further names that an unpin of the entire CID removes, and whether that needs force.
 func (c *Previews) addOtherNames(p *api.UnpinPreview, namespace string, force bool) error {
 	all, err := c.state.ClaimsOf(namespace, p.Cid.Cid)
+	p.Protected = p.Protected || claims.Ambiguous(all)
 	for _, claim := range claims.Removable(c.state, all, force) {
 		if name := claim.Options.Name; name != "" && name != p.Pin.Name && !slices.Contains(p.OtherNames, name) {
 			p.OtherNames = append(p.OtherNames, name)

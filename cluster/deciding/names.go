@@ -5,15 +5,28 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 )
 
-// namedWarning says why a pin that the caller has just removed stays, if only its IPNS names keep it.
-func (c *Decider) namedWarning(by api.Caller, pin api.Pin) string {
-	if !pin.Claimed || !pin.Protect { // the claim of a name is protected
+// unpinWarning says why the CID of a successful unpin stays in the caller's namespace, if it does.
+func (c *Decider) unpinWarning(req api.UnpinRequest, pin api.Pin) string {
+	if !pin.Claimed || req.After != nil {
 		return ""
 	}
-	if named := c.onlyNames(by, pin.Cid); len(named) > 0 {
-		return claims.NamedWarning(c.deps.State, named)
+	own, err := c.deps.State.ClaimsOf(req.By.In(), pin.Cid.Cid)
+	switch {
+	case err != nil || len(own) == 0:
+		return ""
+	case len(claims.WithoutNames(own)) == 0:
+		return claims.NamedWarning(c.deps.State, own)
+	case req.Claim != nil:
+		return claims.KeptWarning(own)
+	case claims.Ambiguous(own):
+		return claims.AmbiguousWarning(own)
 	}
 	return ""
+}
+
+// namedWarning is unpinWarning for an unpin of an entire CID.
+func (c *Decider) namedWarning(by api.Caller, pin api.Pin) string {
+	return c.unpinWarning(api.UnpinRequest{By: by}, pin)
 }
 
 // explainNamed replaces the error of an unpin that found nothing but the claims of IPNS names. The

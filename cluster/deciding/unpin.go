@@ -1,6 +1,7 @@
 package deciding
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -31,24 +32,46 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinRes
 		if err != nil {
 			return nil, err
 		}
-		return c.planUnpin(ctx, req, current, c.deps.Wall(), placer{holders: c.holderStatuses}, &counted)
+		plan := c.planUnpin
+		if req.Force {
+			plan = c.planUnpinOfAnyName
+		}
+		return plan(ctx, req, current, c.deps.Wall(), placer{holders: c.holderStatuses}, &counted)
 	})
 	if errors.Is(err, agreement.ErrNothingToDo) {
-		return c.unchanged(ctx, req)
+		result, err = c.unchanged(ctx, req)
+	} else if err == nil {
+		c.logNoRoom(ctx, c.afterReplacement(ctx, req))
 	}
 	if err == nil {
-		c.logNoRoom(ctx, c.afterReplacement(ctx, req))
-		result.Warning = c.namedWarning(req.By, result.Pin)
+		result.Warning = c.unpinWarning(req, result.Pin)
 	} else if req.Claim == nil && req.After == nil {
 		err = c.explainNamed(req.By, req.Cid, err)
 	}
 	return result, err
 }
 
-// planUnpin returns the command that removes the caller's claims on a CID or, with req.After, marks them for removal
+// planUnpin is planUnpinOfAnyName, but leaves a CID with several names unless the request says which claim it
+// means. That holds for a forced line of a bulk write too, since such lines come from listings.
+func (c *Decider) planUnpin(ctx context.Context, req api.UnpinRequest, current api.Pin, now time.Time, by placer,
+	counted *bool) (agreement.Command, error) {
+	if current.Claimed && req.Claim == nil && req.After == nil && req.Revision == 0 {
+		own, err := c.deps.State.ClaimsOf(req.By.In(), req.Cid.Cid)
+		if err != nil {
+			return nil, err
+		}
+		if claims.Ambiguous(own) {
+			protected := slices.ContainsFunc(claims.WithoutNames(own), isProtected)
+			return nil, cmp.Or(reduction.AdmitRemoval(req.Cid, req.Force, protected), agreement.ErrNothingToDo)
+		}
+	}
+	return c.planUnpinOfAnyName(ctx, req, current, now, by, counted)
+}
+
+// planUnpinOfAnyName returns the command that removes the caller's claims on a CID or, with req.After, marks them for removal
 // once that replacement is pinned. There is one even if nothing is pinned, because the request may be a retry, whose
 // result the log remembers. An unpin may be decided several times; counted records whether the guard has counted it.
-func (c *Decider) planUnpin(ctx context.Context, req api.UnpinRequest, current api.Pin, now time.Time, by placer,
+func (c *Decider) planUnpinOfAnyName(ctx context.Context, req api.UnpinRequest, current api.Pin, now time.Time, by placer,
 	counted *bool) (agreement.Command, error) {
 	if err := checkMFSScope(req.By, current); err != nil {
 		return nil, err

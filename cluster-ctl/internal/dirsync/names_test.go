@@ -30,6 +30,20 @@ func (u *user) syncAs(name string) api.Cid {
 	return u.sync().Cid
 }
 
+// unpinListed unpins a CID as a client does that has found it under one of its names, and expects all to stay.
+func (u *user) unpinListed(root api.Cid, names ...string) {
+	u.t.Helper()
+	ctx := u.t.Context()
+	for result, err := range u.Bulk(ctx, slices.Values([]api.BulkLine{{Line: 1, Cid: root, Unpin: true, Force: true}}), "") {
+		if check(u.t, err); result.Err != nil || !strings.Contains(result.Warning(), "--name") {
+			u.t.Errorf("the unpin in a list: %s, %v", result.JSON, result.Err)
+		}
+	}
+	for _, name := range names {
+		u.wantNamed(name, root)
+	}
+}
+
 // Two syncs and a plain pin of one CID are found and removed by name, in any order.
 func testSharedContent(t *testing.T, u *user) {
 	ctx := t.Context()
@@ -44,6 +58,7 @@ func testSharedContent(t *testing.T, u *user) {
 		if all := must(u.PreviewUnpin(ctx, root.String(), client.UnpinOptions{}))(t); !slices.Equal(all.OtherNames, []string{"plain", "prod"}) {
 			t.Errorf("the dry run for the CID is %+v", all)
 		}
+		u.unpinListed(root, "plain", "prod", "stage")
 		for i, name := range order {
 			for _, left := range order[i:] {
 				u.wantNamed(left, root)
@@ -59,7 +74,9 @@ func testSharedContent(t *testing.T, u *user) {
 				}
 			}
 			options.Force = dry.Protected
-			must(u.UnpinPath(ctx, root.String(), options))(t)
+			if warning := must(u.UnpinPath(ctx, root.String(), options))(t).Warning; strings.Contains(warning, "stays pinned") != (i < 2) {
+				t.Errorf("the unpin of %s warns %q", name, warning)
+			}
 			u.wantNamed(name)
 			if _, err := u.UnpinPath(ctx, root.String(), options); api.CodeOf(err) != api.CodeNotFound {
 				t.Errorf("a second unpin of %s: %v", name, err)
@@ -85,6 +102,16 @@ func testSharedVersion(t *testing.T, u *user) {
 		u.wantNamed("stage", first)
 		u.wantNamed("prod", first)
 	}
+	if dry := must(u.PreviewUnpin(t.Context(), first.String(), client.UnpinOptions{}))(t); !dry.Protected {
+		t.Errorf("the dry run for the CID is %+v", dry)
+	}
+	if warning := must(u.Unpin(t.Context(), first))(t).Warning; !strings.Contains(warning, `"prod" and "stage"`) {
+		t.Errorf("the unpin of the CID warns %q", warning)
+	}
+	u.unpinListed(first, "prod", "stage")
+	must(u.UnpinPath(t.Context(), first.String(), client.UnpinOptions{Force: true}))(t)
+	u.wantNamed("prod")
+	u.wantNamed("stage")
 }
 
 func testKeptCopies(t *testing.T, u *user) {

@@ -130,8 +130,37 @@ func (r *run) unpinItem(s Step) {
 	}, func() { r.unpinAll(s) })
 }
 
-// unpinAll removes the claims that the caller of an unpin may remove.
+// unpinAll is the effect of an unpin of a CID, which leaves a CID with several names unless it is forced.
 func (r *run) unpinAll(s Step) {
+	if s.Force {
+		r.unpinClaims(s)
+	} else {
+		r.unpinUnlessNamed(s)
+	}
+}
+
+// unpinUnlessNamed is unpinClaims, unless the item has several names. Only syncs and follows give it one.
+func (r *run) unpinUnlessNamed(s Step) {
+	certain, possible := 0, 0
+	for _, id := range r.ids(pinsOf(s.Namespace, s.Item)) {
+		if id.is(bySync) || id.is(byFollow) || id.is(byKeeping) {
+			possible++
+		}
+		if (id.is(bySync) || id.is(byFollow)) && !r.claims[id].doubt {
+			certain++
+		}
+	}
+	switch {
+	case certain > 1:
+	case possible > 1:
+		r.maybe(func() { r.unpinClaims(s) })
+	default:
+		r.unpinClaims(s)
+	}
+}
+
+// unpinClaims removes the claims that the caller of an unpin may remove.
+func (r *run) unpinClaims(s Step) {
 	for _, id := range r.ids(pinsOf(s.Namespace, s.Item)) {
 		switch c := r.claims[id]; {
 		case s.By == uploader, c.protected && !s.Force && !c.doubt, id.is(byName):
@@ -193,7 +222,7 @@ func (r *run) bulk(s Step) {
 	old := s
 	old.Item = s.Old
 	r.expire(r.now())
-	for i, apply := range []func(){func() { r.record(req) }, func() { r.unpinAll(old) }} {
+	for i, apply := range []func(){func() { r.record(req) }, func() { r.unpinUnlessNamed(old) }} {
 		switch {
 		case unsure: // the lines may have been applied in another order
 			r.maybe(apply)

@@ -1,0 +1,62 @@
+package claims
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/dustin/go-humanize/english"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
+)
+
+// maxListedNames is the most names that a warning lists.
+const maxListedNames = 3
+
+// current returns the claims that a listing by name can find.
+func current(own []api.Claim) []api.Claim {
+	return Without(own, func(claim *api.Claim) bool { return claim.ID.IsName() || claim.ReplacedBy.Defined() })
+}
+
+func namesOf(all []api.Claim) (names []string) {
+	for _, claim := range all {
+		if claim.Options.Name != "" {
+			names = append(names, claim.Options.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Ambiguous reports whether a namespace's claims on a CID have several names, and one is a version of a sync or a
+// follow. A client that has found the CID under one name unpins it by the CID alone, so that must remove none.
+func Ambiguous(own []api.Claim) bool {
+	if len(own) < 2 {
+		return false
+	}
+	own = current(own)
+	isVersion := func(claim api.Claim) bool { return managed.IsSyncVersion(claim) || IsTarget(claim, api.PromisesSince) }
+	return slices.ContainsFunc(own, isVersion) && len(namesOf(own)) > 1
+}
+
+// AmbiguousWarning is the warning for an unpin that has removed nothing, because the claims are Ambiguous.
+func AmbiguousWarning(own []api.Claim) string {
+	return KeptWarning(own) + "; remove each name with 'cluster-ctl pin rm --name NAME', or all with 'cluster-ctl pin rm --force CID' " +
+		"(name=NAME or force=true in DELETE /pins/CID)"
+}
+
+// KeptWarning says that the CID of some claims stays pinned, and under which names. There must be a claim.
+func KeptWarning(own []api.Claim) string {
+	text, names := own[0].ID.Cid.String()+" stays pinned", namesOf(current(own))
+	if len(names) == 0 {
+		return text + " for another request"
+	}
+	var listed []string
+	for _, name := range names[:min(len(names), maxListedNames)] {
+		listed = append(listed, strconv.QuoteToASCII(name[:min(len(name), 64)])) // it is sent in a header
+	}
+	if more := len(names) - len(listed); more > 0 {
+		listed = append(listed, strconv.Itoa(more)+" more")
+	}
+	return text + " as " + english.WordSeries(listed, "and")
+}
