@@ -17,11 +17,17 @@ import (
 // peer after two consecutive results with pin_error or unpin_error (the first may predate the
 // awaited request), or after 15 seconds of being unreachable while no other peer is copying the
 // pin. If ctx ends first, the error matches ctx.Err().
+//
+// It fails with not_found if the awaited pin is removed or expires, and with conflict if an unpinned
+// CID is pinned again. It waits for a CID that is not in the pinset yet until the deadline of ctx,
+// or for 15 seconds if there is none.
 func (c *Client) WaitFor(ctx context.Context, id api.Cid, target api.TrackerStatus, limit int, interval time.Duration) (api.GlobalPinInfo,
 	error) {
 	if interval <= 0 {
 		interval = time.Second
 	}
-	return pinwait.One(ctx, pinwait.Pin{Cid: id, Limit: limit}, target, interval,
+	_, bounded := ctx.Deadline()
+	pin := pinwait.Pin{Cid: id, Limit: limit, Anticipated: bounded || target == api.StatusUnpinned} // as when it awaits an expiry
+	return pinwait.One(ctx, pin, target, interval,
 		func() (api.GlobalPinInfo, error) { return c.Status(ctx, id, false) })
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -85,9 +84,6 @@ func (l *List) poll(ctx context.Context) error {
 		status := statuses[pin.Cid]
 		status.Cid = pin.Cid
 		reached, err := pin.observe(status, l.Target)
-		if err == nil && !reached {
-			err = pin.checkExists(status, l.Target)
-		}
 		if l.Finished != nil && (reached || err != nil) {
 			l.Finished(pin.Cid, err)
 		}
@@ -102,21 +98,5 @@ func (l *List) poll(ctx context.Context) error {
 		}
 	}
 	l.Progress(unfinished)
-	return nil
-}
-
-// checkExists returns an error if an awaited pin has been missing from the pinset for unreachableGrace,
-// because it expired or was removed. A peer that is behind may lack it for a moment.
-func (p *Pin) checkExists(status api.GlobalPinInfo, target api.TrackerStatus) error {
-	exists := target != api.StatusPinned || !status.Created.IsZero() ||
-		copies.In(status).Any(func(h copies.Holder) bool { return h.Status != api.StatusUnpinned && h.State() != copies.Unreachable })
-	switch {
-	case exists:
-		p.missingSince = time.Time{}
-	case p.missingSince.IsZero():
-		p.missingSince = time.Now()
-	case time.Since(p.missingSince) > unreachableGrace:
-		return api.Errorf(api.CodeNotFound, "%s cannot become %s: it was unpinned or has expired", p.Cid, target)
-	}
 	return nil
 }

@@ -95,3 +95,21 @@ func TestListEndsEarly(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitEndsWhenItsChangeIsUndone(t *testing.T) {
+	removed := api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"a": {Status: api.StatusUnpinned}}}
+	fetching := api.GlobalPinInfo{Created: time.Unix(1, 0), PeerMap: map[string]api.PinInfoShort{"a": {Status: api.StatusPinning}}}
+	for target, test := range map[api.TrackerStatus]struct {
+		status api.GlobalPinInfo
+		want   error
+	}{api.StatusPinned: {removed, api.ErrNotFound}, api.StatusUnpinned: {fetching, api.ErrConflict}} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			_, err := One(ctx, Pin{}, target, time.Second, func() (api.GlobalPinInfo, error) { return test.status, nil })
+			if !errors.Is(err, test.want) {
+				t.Errorf("the wait for %s: %v", target, err)
+			}
+		})
+	}
+}

@@ -12,8 +12,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// unreachableGrace is how long a wait tolerates unreachable peers that it needs.
-const unreachableGrace = 15 * time.Second
+const (
+	// unreachableGrace is how long a wait tolerates unreachable peers that it needs, or a peer that is behind and
+	// has yet to see the awaited change.
+	unreachableGrace = 15 * time.Second
+	// undoneGrace is how long a change that a wait has seen must be absent before it counts as undone.
+	undoneGrace = 3 * time.Second
+)
 
 // Pin is a pin to wait for.
 type Pin struct {
@@ -21,10 +26,14 @@ type Pin struct {
 	// Limit is the number of peers that must reach the target. Peers with status remote do not count. A
 	// limit below 1, or above the number of remaining peers, means all of them.
 	Limit int
+	// Anticipated means that the pin or unpin may not have been requested yet, so the wait does not fail before it
+	// has seen it.
+	Anticipated bool
 
+	seen             bool // the pinset has had the awaited change
 	failedBefore     bool
 	unreachableSince time.Time
-	missingSince     time.Time
+	undoneSince      time.Time
 }
 
 // observe reports whether status has reached target, or returns an error if it cannot. It gives up on a
@@ -41,11 +50,41 @@ func (p *Pin) observe(status api.GlobalPinInfo, target api.TrackerStatus) (reach
 		return false, api.Errorf(api.CodeUnavailable, "%s cannot become %s: %s", p.Cid, target, strings.Join(v.reasons, "; "))
 	}
 	p.failedBefore = v.failed
-	return v.reached, nil
+	if v.reached {
+		return true, nil
+	}
+	return false, p.checkUndone(status, target)
+}
+
+// checkUndone returns an error if the pinset has lacked the awaited change for some time: a pin was removed or has
+// expired, or an unpinned CID is pinned again.
+func (p *Pin) checkUndone(status api.GlobalPinInfo, target api.TrackerStatus) error {
+	var undone *api.Error
+	switch exists := !status.Created.IsZero(); {
+	case target == api.StatusUnpinned && exists:
+		undone = api.Errorf(api.CodeConflict, "%s cannot become %s: it was pinned again, or another request keeps it", p.Cid, target)
+	case target == api.StatusPinned && !exists &&
+		!copies.In(status).Any(func(h copies.Holder) bool { return h.State() != copies.Releasing && h.State() != copies.Unreachable }):
+		undone = api.Errorf(api.CodeNotFound, "%s cannot become %s: it was unpinned or has expired", p.Cid, target)
+	}
+	grace := unreachableGrace
+	if p.seen {
+		grace = undoneGrace
+	}
+	switch {
+	case undone == nil:
+		p.seen, p.undoneSince = true, time.Time{}
+	case p.Anticipated && !p.seen:
+	case p.undoneSince.IsZero():
+		p.undoneSince = time.Now()
+	case time.Since(p.undoneSince) > grace:
+		return undone
+	}
+	return nil
 }
 
 // One calls poll at once and then every interval until the pin reaches target, and returns the last
-// status. It fails when too few peers can still reach the target. If ctx ends first, the error matches
+// status. It fails when too few peers can still reach the target, or the change was undone. If ctx ends first, the error matches
 // ctx.Err().
 func One(ctx context.Context, pin Pin, target api.TrackerStatus, interval time.Duration,
 	poll func() (api.GlobalPinInfo, error)) (api.GlobalPinInfo, error) {
