@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/util/serverpath"
 )
 
 // responseWriter carries every RPC response, the cluster's or the node's, and ensures that a client
@@ -164,6 +165,9 @@ func (o *responseWriter) end() {
 	}
 	if failed != "" && strings.HasPrefix(o.Header().Get("Content-Type"), "application/json") && o.Header().Get("X-Chunked-Output") != "" {
 		// Append the error as a last output: Kubo's clients recognize it, and other clients fail to decode it.
+		if !serverpath.MaySee(o.r.Context()) { // the listener sees no error status here
+			failed = serverpath.Hide(failed)
+		}
 		_ = json.NewEncoder(o.ResponseWriter).Encode(errorBody{Message: failed, Code: codeNormal, Type: "error"})
 	}
 	if failed != "" {

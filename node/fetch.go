@@ -142,8 +142,15 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 	return nil
 }
 
+// privateFinding stands for the lookup that a private peer does not make.
+const privateFinding = "this cluster is private, so it does not search the public IPFS network: add the content instead, " +
+	"or have the operator list a node that has it in ipfs.admit, or set ipfs.public"
+
 // findingOf implements trackerseam.Store.Finding.
 func (n *Node) findingOf(root cid.Cid) string {
+	if n.config.membersOnly() {
+		return privateFinding
+	}
 	if o := n.ops.current(); o != nil {
 		return o.providers.Finding(root)
 	}

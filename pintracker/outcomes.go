@@ -1,18 +1,21 @@
 package pintracker
 
 import (
+	"log/slog"
 	"maps"
 	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/serverpath"
 )
 
 // outcomes counts the results of pin and unpin attempts and calls the Events callbacks.
 type outcomes struct {
 	self   peer.ID
 	events Events
+	logger *slog.Logger
 
 	mu               sync.Mutex
 	pinned, unpinned uint64
@@ -20,8 +23,8 @@ type outcomes struct {
 	queued           uint64 // last value passed to Events.QueueChanged
 }
 
-func newOutcomes(self peer.ID, events Events) *outcomes {
-	return &outcomes{self: self, events: events, failed: map[api.PinReason]uint64{}}
+func newOutcomes(self peer.ID, events Events, logger *slog.Logger) *outcomes {
+	return &outcomes{self: self, events: events, logger: logger, failed: map[api.PinReason]uint64{}}
 }
 
 // report counts finished operations and emits their events.
@@ -53,6 +56,9 @@ func (s *outcomes) emit(o *op) error {
 		event = s.events.Pinned
 	case api.StatusPinError, api.StatusUnpinError:
 		event = s.events.Failed
+		if problem := o.rec.ErrorMessage(); serverpath.Hide(problem) != problem {
+			s.logger.Warn("a pin has failed; its status omits the paths", "cid", o.pin.Cid, "err", problem)
+		}
 	case api.StatusUnpinned:
 		if unpinned := s.events.Unpinned; unpinned != nil {
 			event = func(info api.PinInfo) { unpinned(info.Cid.Cid) }

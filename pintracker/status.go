@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/packloss"
+	"github.com/holdfast-ipfs/holdfast/internal/util/serverpath"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
@@ -229,13 +230,19 @@ func (r *reconciler) addProgress(key string, rec *record.Record) {
 	}
 }
 
-// addFinding puts what the lookup of a parked fetch found before the error in rec. r.mu must be held.
-func (r *reconciler) addFinding(key string, rec *record.Record) {
+// addFinding puts what the lookup of a parked fetch found before the error in rec. It follows the error of a pin that
+// has failed for lack of providers. r.mu must be held.
+func (r *reconciler) addFinding(key string, c cid.Cid, rec *record.Record) {
+	if r.finding != nil && rec.Status == api.StatusPinError && rec.Reason == api.ReasonNoProviders {
+		if finding := r.finding(c); finding != "" {
+			rec.ErrText += "; " + finding
+		}
+	}
 	o := r.ops[key]
 	if r.finding == nil || o == nil || o.fetch == nil || rec.Status != api.StatusPinning || o.fetch.idleFor(time.Now()) < parkAfter {
 		return
 	}
-	switch finding := r.finding(o.pin.Cid.Cid); {
+	switch finding := r.finding(c); {
 	case finding == "":
 	case rec.ErrText == "":
 		rec.ErrText = finding
@@ -254,8 +261,9 @@ func (r *reconciler) pinInfos(page []store.Entry) ([]api.PinInfo, error) {
 			return nil, err
 		}
 		r.addProgress(e.Cid, &e.Rec)
-		r.addFinding(e.Cid, &e.Rec)
+		r.addFinding(e.Cid, c, &e.Rec)
 		out[i] = e.Rec.Info(api.NewCid(c), r.self)
+		out[i].Error = serverpath.Hide(out[i].Error) // statuses reach customers, also in events, webhooks and other errors
 	}
 	return out, nil
 }

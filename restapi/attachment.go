@@ -77,8 +77,7 @@ func (a *responder) endAttachment(out *attachment, r *http.Request, err error) {
 		a.fail(out.w, r, err)
 		return
 	}
-	e := api.AsError(err)
-	a.logFault(out.w, r, e)
+	e := a.lateError(out.w, r, api.AsError(err))
 	mark := append([]byte("\n"), markLine(&api.Error{Code: e.Code, Message: e.Message[:min(len(e.Message), maxAbortMessage)]})...)
 	length, unknown := strconv.ParseInt(out.header.Get("Content-Length"), 10, 64)
 	if r.Header.Get(headerEnd) == "true" && (unknown != nil || out.sent+int64(len(mark)) < length) {

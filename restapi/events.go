@@ -90,7 +90,7 @@ func (s *server) events(w http.ResponseWriter, r *http.Request, q *query) {
 func (s *server) endEvents(w http.ResponseWriter, r *http.Request, e *api.Error) {
 	name, data := "end", []byte("{}")
 	if e != nil {
-		s.logFault(w, r, e)
+		e = s.lateError(w, r, e)
 		name = "error"
 		data, _ = json.Marshal(errorBody{Code: e.Code.HTTPStatus(), Message: e.Message, Reason: e.Code}) // strings always encode
 	}

@@ -161,7 +161,7 @@ func (o *streamWriter) end(err error) {
 		panic(http.ErrAbortHandler) // lines were lost, and no error can be sent
 	}
 	if e != nil {
-		o.a.logFault(o.w, o.r, e)
+		e = o.a.lateError(o.w, o.r, e)
 		if !o.mark && !readsTrailers(o.r) {
 			panic(http.ErrAbortHandler)
 		}

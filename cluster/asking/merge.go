@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/util/serverpath"
 )
 
 // merge is a k-way merge, by CID, of the peers' status streams and the pinset.
@@ -120,7 +121,7 @@ func (m *merge) fallBack(s *source, reason string, after api.Cid) {
 		for pin, err := range pins {
 			info := api.PinInfo{Cid: pin.Cid, Name: pin.Name, Peer: s.member}
 			info.PinInfoShort = s.base
-			info.Status, info.Timestamp, info.Error = api.StatusClusterError, time.Now(), reason
+			info.Status, info.Timestamp, info.Error = api.StatusClusterError, time.Now(), serverpath.Hide(reason)
 			if !yield(info, err) {
 				return
 			}

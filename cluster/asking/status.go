@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/util/serverpath"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -120,7 +121,7 @@ func (c *Statuses) callHolders(ctx context.Context, id api.Cid, q api.StatusQuer
 		wg.Go(func() {
 			info, err := callPeer(bounded, c.peers, member, id, callLocal, callRemote)
 			if err != nil {
-				info.PinInfoShort = c.localView(member, api.StatusClusterError, time.Now(), err.Error())
+				info.PinInfoShort = c.localView(member, api.StatusClusterError, time.Now(), serverpath.Hide(err.Error()))
 			}
 			if exists && err == nil {
 				info.PinInfoShort = c.adjustForLag(member, pin, info)
@@ -276,7 +277,7 @@ func (c *Statuses) answerOf(member peer.ID, pin api.Pin, reported map[string]api
 	case !pin.AllocatedTo(member):
 		short.Timestamp = pin.Timestamp
 	case failed != nil:
-		short.Status, short.Timestamp, short.Error = api.StatusClusterError, time.Now(), failed.Error()
+		short.Status, short.Timestamp, short.Error = api.StatusClusterError, time.Now(), serverpath.Hide(failed.Error())
 	default: // committed, but not yet seen by the peer's tracker
 		short.Status, short.Timestamp = api.StatusPinQueued, pin.Timestamp
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/transition"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
+	"github.com/holdfast-ipfs/holdfast/internal/util/serverpath"
 )
 
 const (
@@ -31,7 +32,7 @@ func (l *Leader) reportBuild(ctx context.Context, report ops.BuildReport) error 
 			return nil, nil
 		}
 		next := *target
-		switch next.Problem = fmt.Sprintf("%.*s", maxProblemSize, report.Problem); {
+		switch next.Problem = fmt.Sprintf("%.*s", maxProblemSize, serverpath.Hide(report.Problem)); {
 		case report.Unplaced:
 			return l.whileUnplaced(pin, report.Bytes)
 		case report.WrongParity:

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/serverpath"
 	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 	registry "github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
@@ -227,7 +228,7 @@ func (w *worker) report(ctx context.Context, failure error, checked bool) {
 	if failure != nil {
 		health.FailingSince, health.LastError = cmp.Or(before.FailingSince, now), errorText(failure)
 		if before.LastError == "" {
-			w.deps.Logger.Warn("a follow is failing; its versions stay pinned", "namespace", w.namespace, "name", w.name, "err", health.LastError)
+			w.deps.Logger.Warn("a follow is failing; its versions stay pinned", "namespace", w.namespace, "name", w.name, "err", failure)
 		}
 	}
 	w.mu.Lock()
@@ -265,7 +266,7 @@ func (w *worker) keepRecords(ctx context.Context) {
 // errorText shortens a long error in the middle, because it starts with the cause and ends with the remedy.
 func errorText(err error) string {
 	const gap = " ... "
-	text, half := err.Error(), (maxErrorBytes-len(gap))/2
+	text, half := serverpath.Hide(err.Error()), (maxErrorBytes-len(gap))/2
 	if len(text) > maxErrorBytes {
 		text = text[:half] + gap + text[len(text)-half:]
 	}

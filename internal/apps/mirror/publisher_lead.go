@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/serverpath"
 	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
 	registry "github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
@@ -140,7 +141,7 @@ func (w *worker) change(ctx context.Context, edit func(*api.Publication)) (api.P
 func (w *worker) report(ctx context.Context, outcome error) error {
 	_, err := w.change(ctx, func(p *api.Publication) {
 		if p.LastError = ""; outcome != nil {
-			p.LastError = fmt.Sprintf("%.500s", outcome)
+			p.LastError = fmt.Sprintf("%.500s", serverpath.Hide(outcome.Error()))
 		}
 	})
 	if outcome != nil {

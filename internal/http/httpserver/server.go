@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
+	"github.com/holdfast-ipfs/holdfast/internal/util/serverpath"
 )
 
 // Limits of every HTTP listener. The header limit is large because a URL may contain a list of CIDs.
@@ -190,6 +191,15 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.api.Deny(w, api.AsError(err))
 		return
 	}
+	if serverpath.MaySee(r.Context()) {
+		s.dispatch(w, r)
+		return
+	}
+	serveWithoutPaths(http.HandlerFunc(s.dispatch), s.shared.Logger, w, r)
+}
+
+// dispatch passes a request to the API's handler, or says why that cannot serve it.
+func (s *Server) dispatch(w http.ResponseWriter, r *http.Request) {
 	unavailable, handler := s.shared.Unavailable(), s.handler.Load()
 	switch {
 	case handler != nil && (unavailable == nil || s.api.AlwaysServe != nil && s.api.AlwaysServe(r)):

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
+	"github.com/holdfast-ipfs/holdfast/internal/util/serverpath"
 )
 
 // Pin pins a CID in the caller's namespace. As for every write, the cluster takes that from ctx.
@@ -48,7 +49,7 @@ func (s *Service) Bulk(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.S
 			if result.Err != nil && result.Err.Code == api.CodeOverQuota {
 				s.overQuota()
 			}
-			result.Err = s.explainAbsence(ctx, result.Cid, result.Err)
+			result.Err = serverpath.HideFrom(ctx, s.explainAbsence(ctx, result.Cid, result.Err))
 			if !yield(result) {
 				return
 			}
