@@ -2,9 +2,11 @@ package join
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
@@ -44,5 +46,13 @@ func TestExposureInARestrictedCluster(t *testing.T) {
 		if name == "inherited" && loaded.Restrictions() != cluster {
 			t.Errorf("the peer has %+v", loaded.Restrictions())
 		}
+	}
+}
+
+// A peer without users of its own gets those that the cluster stores, so it may well require credentials.
+func TestNoteOnCredentials(t *testing.T) {
+	notes := Notes(api.Restrictions{Credentials: true}, config.New(), config.New())
+	if len(notes) != 1 || !strings.Contains(notes[0], "this peer will require the users that the cluster stores") {
+		t.Errorf("%q", notes)
 	}
 }
