@@ -151,6 +151,9 @@ type PinInfoShort struct {
 	// UnprovenSince is when the peer first failed a storage proof for a pin that it reports as pinned,
 	// which makes the leader create another replica; nil if no proof is failing.
 	UnprovenSince *time.Time `json:"unproven_since,omitempty"`
+	// Shards is the number of the pin's shards that are allocated to the peer. A peer that has shards but not the
+	// root has the status remote.
+	Shards uint64 `json:"shards,omitempty"`
 
 	// Shallow lists the peer's copies for the claims that are not recursive, shallowest first. Like Shared,
 	// it is sent only between peers, because it reveals the claims of other namespaces.

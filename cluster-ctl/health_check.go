@@ -21,8 +21,14 @@ func checkCommand(p *program) *cli.Command {
 			"Failures that only tenants can fix, such as pins over quota, are listed apart and leave the cluster healthy. " +
 			"With several zones, it also says what the loss of each would do. " +
 			"For each public peer, it says whether outside nodes can reach it and how much of its content is announced.\n\n" +
-			"Exit codes: 0 healthy; 1 unreachable; 2 not healthy, or the request was refused.",
+			"A healthy cluster may still be fetching pins. --stored checks those instead, and names the first 100 that lack copies.\n\n" +
+			"Exit codes: 0 healthy, or stored; 1 unreachable; 2 not so, or the request was refused.",
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "stored",
+			Usage: "check that every pin of every namespace has its minimum of complete copies; asks for all statuses, and needs the scope admin"}},
 		Action: func(c *cli.Context) error {
+			if c.Bool("stored") {
+				return p.checkStored(c.Context)
+			}
 			verdict, err := p.cluster.CheckHealth(c.Context)
 			if err := printResult(&p.Screen, verdict, err, writeVerdict); err != nil || verdict.Healthy() {
 				return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 func pinLsCommand(p *program) *cli.Command {
@@ -14,8 +15,8 @@ func pinLsCommand(p *program) *cli.Command {
 		Name:      "ls",
 		Usage:     "List pins, or show one pin",
 		ArgsUsage: "[CID]",
-		Description: "Shows the desired state: what is pinned and which peers it is allocated to. Use 'cluster-ctl status' to see " +
-			"whether the peers have the content.\n\n" +
+		Description: "Shows what is pinned and which peers it is allocated to. A terminal also shows how many of the wanted copies " +
+			"are complete. Use 'cluster-ctl status' to see which peers have the content.\n\n" +
 			"--size counts a block that several pins share once for each pin. Within a pin, each block counts once.\n\n" + allNamespacesHelp + "\n\n" +
 			"Examples:\n  cluster-ctl pin ls --name-prefix backups/ --size\n  cluster-ctl pin ls --sort size --limit 10\n" +
 			"  cluster-ctl pin ls --namespace acme --enc csv",
@@ -62,7 +63,11 @@ func (p *program) listPins(c *cli.Context) error {
 	if err != nil {
 		return p.explainAbsence(c, cid.String(), err)
 	}
-	return show.OnePin(&p.Screen, pin, all)
+	if p.Width() == 0 {
+		return show.OnePin(&p.Screen, pin, all)
+	}
+	status, _ := p.cluster.Status(c.Context, cid, false) // without it, the copies are shown as unknown
+	return show.CountedPin(&p.Screen, copies.Of(pin, status))
 }
 
 // listMatchingPins prints the pins that filter and --filter select, in the given order if it is not nil.
@@ -93,7 +98,11 @@ func (p *program) listMatchingPins(c *cli.Context, filter api.PinFilter, order p
 	if order != nil {
 		pins = sorted(pins, func(a, b api.Pin) int { return order(api.SizedPin{Pin: a}, api.SizedPin{Pin: b}) }, limit)
 	}
-	return show.List(&p.Screen, pins, show.PinListing(namespaces))
+	if p.Width() == 0 {
+		return show.List(&p.Screen, pins, show.PinListing(namespaces))
+	}
+	showUnknown := func(error) error { return c.Context.Err() }
+	return show.List(&p.Screen, withCopies(c.Context, p.cluster, pins, showUnknown), show.PinTable(namespaces))
 }
 
 func pinExplainCommand(p *program) *cli.Command {

@@ -121,3 +121,21 @@ func TestCommandsWithoutATableRefuseCSVBeforeAnyRequest(t *testing.T) {
 	}
 	check([]string{"cluster-ctl", "--host", server.URL, "--enc", "csv"}, tree.app().Commands)
 }
+
+func TestPinLsShowsCompleteCopies(t *testing.T) {
+	run := onTerminal(t)
+	for _, args := range [][]string{{"--name", "broken"}, {rawCid(t, "broken").String()}} {
+		if _, out := run(append([]string{"pin", "ls"}, args...)...); !strings.Contains(out, " 1 of 2") {
+			t.Errorf("one of two holders has failed:\n%s", out)
+		}
+	}
+}
+
+func TestHolderOfShardsIsNotRemote(t *testing.T) {
+	var out strings.Builder
+	info := api.GlobalPinInfo{Cid: rawCid(t, "x"), PeerMap: map[string]api.PinInfoShort{"a": {Status: api.StatusRemote, Shards: 3}}}
+	err := show.OneStatus(&show.Screen{Out: &out, Columns: func() int { return 80 }}, info)
+	if err != nil || strings.Contains(out.String(), "REMOTE") || !strings.Contains(out.String(), "3 shards") {
+		t.Errorf("%v:\n%s", err, &out)
+	}
+}

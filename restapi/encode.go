@@ -366,6 +366,10 @@ func (e *encoder) peerStatus(id string, p api.PinInfoShort) {
 		e.raw(`,"unproven_since":`)
 		e.time(*p.UnprovenSince)
 	}
+	if p.Shards != 0 {
+		e.raw(`,"shards":`)
+		e.unsigned(p.Shards)
+	}
 	e.buf = append(e.buf, '}')
 }
 

@@ -139,7 +139,7 @@ func (g generator) status() api.GlobalPinInfo {
 			Status: api.TrackerStatus(g.IntN(1 << 13)), Timestamp: at, Error: g.text(), AttemptCount: g.IntN(3), PriorityPin: g.IntN(2) == 0, ErrorCode: pick(g, "", api.CodeNoSpace), Reason: pick(g, "", api.ReasonDiskFull),
 			Blocks: uint64(g.IntN(2)), Bytes: uint64(g.IntN(2)), NextAttempt: pick(g, nil, &at), LastBlockAt: pick(g, nil, &at), UnprovenSince: pick(g, nil, &at),
 			Shallow: pick(g, nil, []api.ShallowCopy{{Mode: api.ModeDirect}}), Shared: pick(g, false, true), Recounting: pick(g, false, true),
-			CompletedFor: pick(g, nil, []string{"claim"}), Limit: pick(g, 0, api.LimitOfPin)}
+			Shards: uint64(g.IntN(2)), CompletedFor: pick(g, nil, []string{"claim"}), Limit: pick(g, 0, api.LimitOfPin)}
 	}
 	return out
 }

@@ -24,6 +24,14 @@ type peerStatus struct {
 
 func (p peerStatus) label() string { return peerLabel(p.PeerName, p.peer) }
 
+// state returns the status for a terminal. A peer that has shards of the pin is not remote to its reader.
+func (p peerStatus) state() string {
+	if p.Status == api.StatusRemote && p.Shards > 0 {
+		return "SHARDS"
+	}
+	return strings.ToUpper(p.Status.String())
+}
+
 // progress returns how much of the pin the peer stores, or "" if it stores nothing.
 func (p peerStatus) progress() string {
 	if p.Blocks == 0 {
@@ -95,7 +103,7 @@ func writeStatusTable(w io.Writer, width int, info api.GlobalPinInfo, namespaces
 	// The least widths align the tables of consecutive pins.
 	t := table[peerStatus]{width: width, indent: "  ", bare: true, notes: statusNotes, columns: []Column[peerStatus]{
 		{Fit: Wrapped, Cell: peerStatus.label},
-		{Width: len("CLUSTER_ERROR"), Cell: func(p peerStatus) string { return strings.ToUpper(p.Status.String()) }},
+		{Width: len("CLUSTER_ERROR"), Cell: peerStatus.state},
 		{Width: len("1023 MiB"), Right: true, Cell: func(p peerStatus) string {
 			if p.Blocks == 0 {
 				return ""
@@ -116,6 +124,9 @@ func statusNotes(p peerStatus) []string {
 		attempts = ""
 	}
 	notes := []string{p.Error, joinSet(", ", labelled("reason ", string(p.Reason)), attempts, labelled("next try ", optionalTime(p.NextAttempt)))}
+	if p.Shards > 0 {
+		notes = append(notes, english.Plural(int(p.Shards), "shard", "")+" allocated")
+	}
 	if p.UnprovenSince != nil {
 		notes = append(notes, "storage proof failing since "+utc(*p.UnprovenSince)+"; another replica is being made")
 	}

@@ -278,6 +278,9 @@ func statusLine(p api.PinInfoShort) string {
 	if p.UnprovenSince != nil {
 		line += " | Storage proof failing since " + utc(*p.UnprovenSince) + "; another replica is being made"
 	}
+	if p.Shards > 0 {
+		line += fmt.Sprintf(" | Shards: %d", p.Shards)
+	}
 	return line
 }
 

@@ -69,6 +69,7 @@ func (r restriction) apply(short api.PinInfoShort) api.PinInfoShort {
 	}
 	if r.shallow {
 		short = short.AtDepth(r.mode)
+		short.Shards = 0
 	}
 	// The peer's message names the shared pin's size limit, which may come from another claim.
 	overPlaced := oldtext.Limit(short) == api.LimitOfPin

@@ -126,6 +126,15 @@ func (s *shardSurvey) withLocalShards(ctx context.Context, pin api.Pin, info api
 		if own, member := all.PeerMap[self.String()]; member {
 			info.PeerMap[self.String()], info.Sharding = own, all.Sharding
 		}
+	} else if own, listed := info.PeerMap[self.String()]; listed && s.needsShards(pin) {
+		_ = s.c.shardBatches(ctx, pin.Sharding.Layout, func(shards []api.Pin) { // an error only leaves the count too low
+			for _, shard := range shards {
+				if shard.AllocatedTo(self) {
+					own.Shards++
+				}
+			}
+		})
+		info.PeerMap[self.String()] = own
 	}
 	return info
 }

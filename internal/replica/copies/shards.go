@@ -21,16 +21,16 @@ type Shards struct {
 	Minimum int // the pin's minimum replication factor; intact stripes that meet it leave nothing to wait for
 
 	status  api.ShardStatus
-	whole   Reports // of the holders that keep whole copies
-	fewest  int     // fewest peers whose failure makes a block unreadable in both forms
-	weakest Summary // the shard with the fewest complete copies
-	stripe  Stripe  // in a coded layout, the stripe with the fewest complete shards
-	peers   map[peer.ID]bool
+	whole   Reports            // of the holders that keep whole copies
+	fewest  int                // fewest peers whose failure makes a block unreadable in both forms
+	weakest Summary            // the shard with the fewest complete copies
+	stripe  Stripe             // in a coded layout, the stripe with the fewest complete shards
+	peers   map[peer.ID]uint64 // the shards of each
 }
 
 // NewShards returns an empty summary. info has the reports of the pin's own holders, and must not be modified afterwards.
 func NewShards(sharding api.Sharding, info api.GlobalPinInfo) *Shards {
-	s := &Shards{status: api.ShardStatus{Sharding: sharding}, fewest: math.MaxInt, peers: map[peer.ID]bool{}}
+	s := &Shards{status: api.ShardStatus{Sharding: sharding}, fewest: math.MaxInt, peers: map[peer.ID]uint64{}}
 	if sharding.State == api.ShardsSplitting || sharding.State == api.ShardsJoining {
 		s.whole = In(info)
 	}
@@ -51,7 +51,7 @@ func (s *Shards) Add(shard Summary) {
 // addHolders counts the holders of a shard. It returns how many have the shard but no whole copy.
 func (s *Shards) addHolders(shard Summary) (sources int) {
 	for _, id := range shard.Pin.Allocations {
-		if s.peers[id] = true; shard.Holder(id).Complete() && !s.whole.Holder(id).Complete() {
+		if s.peers[id]++; shard.Holder(id).Complete() && !s.whole.Holder(id).Complete() {
 			sources++
 		}
 	}
@@ -144,7 +144,19 @@ func (s *Shards) Apply(info api.GlobalPinInfo) api.GlobalPinInfo {
 				api.PinInfoShort{Status: api.StatusPinQueued, Error: holder.Error + "; the shards keep the content"})
 		}
 	}
+	s.countPerPeer(info)
 	return info
+}
+
+// countPerPeer records in the reports of info how many shards each peer has.
+func (s *Shards) countPerPeer(info api.GlobalPinInfo) {
+	for id, count := range s.peers {
+		name := id.String()
+		if report, listed := info.PeerMap[name]; listed {
+			report.Shards = count
+			info.PeerMap[name] = report
+		}
+	}
 }
 
 // limit returns how many complete copies the shards amount to, and the report for any further one.

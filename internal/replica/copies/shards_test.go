@@ -68,3 +68,15 @@ func TestShardsLimitTheCopies(t *testing.T) {
 		}
 	}
 }
+
+func TestPeersWithoutTheRootShowTheirShards(t *testing.T) {
+	info := spelled("cc").Info()
+	other := peer.ID("C").String()
+	info.PeerMap[other] = api.PinInfoShort{Status: api.StatusRemote}
+	shards := NewShards(api.Sharding{State: api.ShardsStored, Shards: 2}, info)
+	shards.Add(spelled("c-c"))
+	shards.Add(spelled("-cc"))
+	if got := shards.Apply(info).PeerMap; got[other].Shards != 2 || got[other].Status != api.StatusRemote || got[peer.ID("A").String()].Shards != 1 {
+		t.Errorf("%+v", got)
+	}
+}

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/dustin/go-humanize/english"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+)
+
+// maxUnstored is the number of pins that 'health check --stored' names.
+const maxUnstored = 100
+
+// storedReport is the result of 'health check --stored'.
+type storedReport struct {
+	Stored     bool          `json:"stored"`
+	Namespaces int           `json:"namespaces"`
+	Pins       int           `json:"pins"`
+	Unstored   int           `json:"unstored"`
+	First      []unstoredPin `json:"first_unstored,omitempty"`
+}
+
+type unstoredPin struct {
+	Cid       api.Cid `json:"cid"`
+	Namespace string  `json:"namespace"`
+	Name      string  `json:"name"`
+	Copies    int     `json:"copies"`
+	Minimum   int     `json:"minimum"`
+	Problem   string  `json:"problem,omitempty"`
+}
+
+// checkStored asks for the status of every pin. It goes through the namespaces one by one, because a pin can fail
+// in one of them although another has the same CID.
+func (p *program) checkStored(ctx context.Context) error {
+	cluster := p.upToDate()
+	// Without the scope admin this fails, whereas the list of namespaces would only be shorter.
+	if _, err := cluster.In(api.AllNamespaces).Count(ctx, api.PinFilter{}); err != nil {
+		return err
+	}
+	var names []string
+	for namespace, err := range cluster.Namespaces(ctx) {
+		if err != nil {
+			return err
+		}
+		if namespace.Name != api.DefaultNamespace {
+			names = append(names, namespace.Name)
+		}
+	}
+	var report storedReport
+	for _, name := range append(names, api.DefaultNamespace) {
+		if err := report.addNamespace(ctx, cluster.In(name), name); err != nil {
+			return err
+		}
+	}
+	report.Stored = report.Unstored == 0
+	if err := show.One(&p.Screen, report, writeStored); err != nil || report.Stored {
+		return err
+	}
+	return errUnhealthy
+}
+
+func (r *storedReport) addNamespace(ctx context.Context, cluster *client.Client, name string) error {
+	r.Namespaces++
+	for have, err := range withCopies(ctx, cluster, cluster.Allocations(ctx, api.PinFilter{}), func(err error) error { return err }) {
+		if err != nil {
+			return err
+		}
+		if have.Releasing > 0 && have.Releasing == have.Total() && have.Info().Created.IsZero() {
+			continue // it was unpinned after it was listed
+		}
+		if r.Pins++; isStored(have) {
+			continue
+		}
+		if r.Unstored++; len(r.First) < maxUnstored {
+			r.First = append(r.First, unstoredPin{Cid: have.Pin.Cid, Namespace: name, Name: have.Pin.Name, Copies: have.Complete,
+				Minimum: minimumOf(have), Problem: have.Problem()})
+		}
+	}
+	return nil
+}
+
+// minimumOf returns the copies that a pin asks for, even if it has fewer holders.
+func minimumOf(have copies.Summary) int {
+	if have.Pin.IsEverywhere() {
+		return max(1, have.Total())
+	}
+	return max(1, have.Pin.ReplicationFactorMin)
+}
+
+func isStored(have copies.Summary) bool {
+	if have.OnlyInShards() && have.Info().Sharding.Erasure != "" { // intact stripes stand for the copies
+		return have.Service() == api.ServicePinned && have.ShardsIntact()
+	}
+	return have.Complete >= minimumOf(have)
+}
+
+func writeStored(w io.Writer, r storedReport) {
+	for _, pin := range r.First {
+		fmt.Fprintf(w, "%s | %s | %s | %d of %s", pin.Cid, show.Name(pin.Namespace), show.Name(pin.Name), pin.Copies,
+			english.Plural(pin.Minimum, "copy", "copies"))
+		if pin.Problem != "" {
+			fmt.Fprintf(w, ": %s", show.Sentence(pin.Problem))
+		}
+		fmt.Fprintln(w)
+	}
+	if more := r.Unstored - len(r.First); more > 0 {
+		fmt.Fprintf(w, "and %d more\n", more)
+	}
+	checked := english.Plural(r.Pins, "pin", "") + " in " + english.Plural(r.Namespaces, "namespace", "")
+	if r.Stored {
+		fmt.Fprintf(w, "everything is stored: %s\n", checked)
+	} else {
+		fmt.Fprintf(w, "not stored: %d of %s\n", r.Unstored, checked)
+	}
+}
