@@ -3,6 +3,7 @@ package bodydrain
 import (
 	"io"
 	"net/http"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -36,7 +37,9 @@ func Handler(next http.Handler) http.Handler {
 		own.Body = b
 		returned := false
 		defer func() { b.drain(r, control, returned) }()
-		next.ServeHTTP(&closingWriter{ResponseWriter: w, body: b}, &own)
+		out := &closingWriter{ResponseWriter: w, body: b}
+		next.ServeHTTP(out, &own)
+		out.complete()
 		returned = true
 	})
 }
@@ -107,27 +110,70 @@ func (b *body) drain(r *http.Request, control *http.ResponseController, flush bo
 
 // closingWriter adds "Connection: close" to a response that starts before the end of the body.
 // Reusing such a connection makes net/http panic with "invalid concurrent Body.Read call".
+//
+// It also gives a short error a Content-Length. Otherwise the response would end only after the drain.
 type closingWriter struct {
 	http.ResponseWriter
 	body  *body
 	begun bool
+
+	heldStatus int // of an error that is not sent yet, or 0
+	held       []byte
 }
+
+// maxHeld is the size in bytes of the longest error that gets a Content-Length.
+const maxHeld = 4 << 10
 
 func (c *closingWriter) WriteHeader(status int) {
 	if !c.begun && status >= http.StatusOK {
 		c.begun = true
 		if !c.body.ended.Load() {
 			c.Header().Set("Connection", "close")
+			if status >= http.StatusBadRequest && c.Header().Get("Content-Length") == "" {
+				c.heldStatus = status
+			}
 		}
 	}
-	c.ResponseWriter.WriteHeader(status)
+	if c.heldStatus == 0 {
+		c.ResponseWriter.WriteHeader(status)
+	}
 }
 
 func (c *closingWriter) Write(data []byte) (int, error) {
 	if !c.begun {
 		c.WriteHeader(http.StatusOK)
 	}
+	if c.heldStatus != 0 && len(c.held)+len(data) <= maxHeld {
+		c.held = append(c.held, data...)
+		return len(data), nil
+	}
+	c.release()
 	return c.ResponseWriter.Write(data)
+}
+
+// FlushError supports http.ResponseController. A held error waits for the handler to return.
+func (c *closingWriter) FlushError() error {
+	if c.heldStatus != 0 {
+		return nil
+	}
+	return http.NewResponseController(c.ResponseWriter).Flush()
+}
+
+// complete sends a held error, which the handler has finished.
+func (c *closingWriter) complete() {
+	if c.heldStatus != 0 {
+		c.Header().Del("Trailer")
+		c.Header().Set("Content-Length", strconv.Itoa(len(c.held)))
+		c.release()
+	}
+}
+
+func (c *closingWriter) release() {
+	if c.heldStatus != 0 {
+		c.ResponseWriter.WriteHeader(c.heldStatus)
+		_, _ = c.ResponseWriter.Write(c.held) // the client may have disconnected
+		c.heldStatus, c.held = 0, nil
+	}
 }
 
 // Unwrap supports http.ResponseController.
