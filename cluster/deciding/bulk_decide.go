@@ -71,7 +71,7 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) (_ []api
 		if lines[i].Import != nil { // importers ignore the pin, so do not send it back
 			d.results[i].Pin = api.Pin{}
 		} else if result := &d.results[i]; result.Err == nil && !lines[i].Unpin {
-			result.Warning = c.withSpreadWarning(c.resultWarning(new(d.request(&lines[i])), &api.PinResult{Pin: result.Pin}), result.Pin)
+			result.Warning = c.withSpreadWarning(result.Warning+" "+c.resultWarning(new(d.request(&lines[i])), &api.PinResult{Pin: result.Pin}), result.Pin)
 		} else if result.Err == nil {
 			result.Warning = c.namedWarning(d.by, result.Pin)
 		} else if lines[i].Unpin && lines[i].Claim == nil {
@@ -209,7 +209,7 @@ func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now t
 	if line.Import != nil {
 		cmd, err = d.c.planImport(ctx, line, d.by, set, now, d.place)
 	} else {
-		cmd, err = d.planPin(ctx, line, set, now)
+		cmd, err = d.planPin(ctx, i, set, now)
 	}
 	if err != nil {
 		return nil, false, err
@@ -229,14 +229,17 @@ func (d *bulkDecision) retryLookup(line *api.BulkLine, current api.Pin, now time
 	return d.c.retryLookup(d.request(line), current, now)
 }
 
-func (d *bulkDecision) planPin(ctx context.Context, line *api.BulkLine, set claims.Set, now time.Time) (agreement.Command, error) {
-	cmd, err := d.c.planClaim(ctx, d.request(line), set, now, d.place, true)
+func (d *bulkDecision) planPin(ctx context.Context, i int, set claims.Set, now time.Time) (agreement.Command, error) {
+	d.results[i].Warning = "" // of an earlier round
+	req := d.request(&d.lines[i])
+	cmd, err := d.c.planClaim(ctx, req, set, now, d.place, true)
 	if err != nil {
 		return nil, err
 	}
 	if changesNothing(&set, &cmd) {
 		return nil, agreement.ErrNothingToDo
 	}
+	d.results[i].Warning = resetWarning(&req, &set, &cmd)
 	return d.c.encode(&set, &cmd), nil
 }
 

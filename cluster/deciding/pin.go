@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -32,23 +33,22 @@ func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (_ api.PinR
 	defer func() { decision.End(err) }()
 	decision.SetCid(req.Cid)
 	defer c.bulkThrottle.beginSingle()()
-	isNew := false
+	var planned pinPlan
 	var lookup agreement.Command
 	result, err := c.Decide(ctx, req.Cid, func(ctx context.Context) (agreement.Command, error) {
 		current, _, err := c.deps.State.Get(req.Cid.Cid)
 		if err != nil {
 			return nil, err
 		}
-		var cmd agreement.Command
-		if cmd, isNew, err = c.planPin(ctx, req, current, c.deps.Wall(), placer{c.place, c.members, c.holderStatuses, c.unreadable}); err == nil {
-			c.overReplicated.trackCommand(cmd)
+		if planned, err = c.planPin(ctx, req, current, c.deps.Wall(), placer{c.place, c.members, c.holderStatuses, c.unreadable}); err == nil {
+			c.overReplicated.trackCommand(planned.cmd)
 			if req.Revision == 0 && len(req.Allocations) == 0 { // neither a change of a stored pin nor an add, whose blocks are on the holders
 				c.noteReceiver(req.Cid, req.By)
 			}
 		} else {
 			lookup = c.retryLookup(req, current, c.deps.Wall())
 		}
-		return cmd, err
+		return planned.cmd, err
 	})
 	if lookup != nil {
 		result, err = c.firstResult(ctx, lookup, err)
@@ -58,10 +58,10 @@ func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (_ api.PinR
 	}
 	decision.Committed(result.Pin, result.Index)
 	c.overReplicated.track(result.Pin)
-	if isNew {
+	if planned.isNew {
 		c.Unpins.credit(req.By, 1, c.deps.Wall())
 	} else {
-		result.Warning = c.supersededWarning(&req, &result)
+		result.Warning = strings.TrimSpace(planned.warning + " " + c.supersededWarning(&req, &result))
 	}
 	if req.Reallocate {
 		result.Pin, err = c.viewOf(req.By.In(), result.Pin)
@@ -78,22 +78,28 @@ func (c *Decider) noteReceiver(id api.Cid, by api.Caller) {
 	}
 }
 
-// planPin returns the command for a pin request, and whether the CID is new to the caller's namespace.
-func (c *Decider) planPin(ctx context.Context, req api.PinRequest, current api.Pin, now time.Time,
-	by placer) (_ agreement.Command, isNew bool, err error) {
+// pinPlan is the decision on a pin request.
+type pinPlan struct {
+	cmd     agreement.Command
+	isNew   bool   // the CID is new to the caller's namespace
+	warning string // see resetWarning
+}
+
+func (c *Decider) planPin(ctx context.Context, req api.PinRequest, current api.Pin, now time.Time, by placer) (pinPlan, error) {
 	set, err := claims.Load(c.deps.State, req.Cid, current)
 	if err != nil {
-		return nil, false, err
+		return pinPlan{}, err
 	}
 	if req.Reallocate {
 		cmd, err := c.planReallocation(ctx, req, set, now, by)
-		return cmd, false, err
+		return pinPlan{cmd: cmd}, err
 	}
 	cmd, err := c.planClaim(ctx, req, set, now, by, false)
 	if err != nil {
-		return nil, false, err
+		return pinPlan{}, err
 	}
-	return c.encode(&set, &cmd), !set.Has(req.By.In()), nil
+	warning := resetWarning(&req, &set, &cmd)
+	return pinPlan{cmd: c.encode(&set, &cmd), isNew: !set.Has(req.By.In()), warning: warning}, nil
 }
 
 func changedError(id api.Cid) error {

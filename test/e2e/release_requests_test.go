@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -70,8 +71,12 @@ func (o *oneCID) send(line string) apiAnswer {
 	var fields struct{ RequestID, Warning string }
 	_ = json.Unmarshal(data, &fields) // other bodies have neither
 	o.requestID = cmp.Or(fields.RequestID, o.requestID)
-	return apiAnswer{response.StatusCode, string(data), fields.Warning+response.Header.Get("X-Cluster-Warning") != ""}
+	warnings := fields.Warning + strings.Join(response.Header.Values("X-Cluster-Warning"), "")
+	return apiAnswer{response.StatusCode, string(data), strings.TrimSpace(resetWarning.ReplaceAllString(warnings, "")) != ""}
 }
+
+// resetWarning matches the warning about options that a request did not set, which excuses no other outcome.
+var resetWarning = regexp.MustCompile(`Pinning \S+ again reset .*? in cluster-ctl\)\.`)
 
 // outcome sends a request, and describes its status and the pin afterwards.
 func (o *oneCID) outcome(line string) (text string, warned bool) {
