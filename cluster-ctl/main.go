@@ -73,6 +73,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	// Combined short flags (-rq) are disabled during shell completion, because the parser would reject
 	// partial flags.
 	app.UseShortOptionHandling = !cliutil.Completing(args)
+	cliutil.Ignored{Warn: p.warn, UsesAll: func(flag string) bool { return flag == "key" && p.resumeKey != nil }}.Watch(app, args)
 	err := suggestions.Run(ctx, app, args)
 	p.report(err)
 	if api.CodeOf(err) == api.CodeNotFound {

@@ -37,7 +37,9 @@ type program struct {
 
 // run executes a command line.
 func (p program) run(ctx context.Context, args []string) error {
-	err := suggestions.Run(ctx, p.app(), args)
+	app := p.app()
+	cliutil.Ignored{Warn: func(text string) { fmt.Fprintln(p.err, "warning:", text) }}.Watch(app, args)
+	err := suggestions.Run(ctx, app, args)
 	if errors.Is(err, syscall.EROFS) {
 		return fmt.Errorf("%w; under systemd, list the directory in ReadWritePaths= ('systemctl edit holdfast'); "+
 			"in a container, mount a volume there", err)

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,8 +24,23 @@ func ReorderArgs(app *cli.App, args []string) []string {
 	if len(args) < 2 || Completing(args) {
 		return args
 	}
+	line := splitArgs(app, args)
+	out := slices.Concat(args[:1], line.global, line.path, line.local)
+	if len(line.rest) > 0 && (len(line.path) > 0 || strings.HasPrefix(line.rest[0], "-")) {
+		out = append(out, "--")
+	}
+	return append(out, line.rest...)
+}
+
+// commandLine holds the words of a command line by their role.
+type commandLine struct {
+	global, local []string // the flags of the program and of the command, with their values
+	path, rest    []string // the command's names and its arguments
+}
+
+func splitArgs(app *cli.App, args []string) commandLine {
 	globals := flagTable(app.Flags)
-	path, flags, local, rest := []string{}, []string{}, []string{}, []string{}
+	var path, flags, local, rest []string
 	commands, own := app.Commands, map[string]bool{}
 	tail, wantsHelp := args[1:], false
 	for len(tail) > 0 {
@@ -64,13 +80,7 @@ func ReorderArgs(app *cli.App, args []string) []string {
 	if wantsHelp && len(commands) == 0 {
 		rest = nil // the parser would take an argument for a help topic
 	}
-	out := append([]string{args[0]}, flags...)
-	out = append(out, path...)
-	out = append(out, local...)
-	if len(rest) > 0 && (len(path) > 0 || strings.HasPrefix(rest[0], "-")) {
-		out = append(out, "--")
-	}
-	return append(out, rest...)
+	return commandLine{global: flags, local: local, path: path, rest: rest}
 }
 
 // Completing reports whether args is a shell completion request.

@@ -1,0 +1,2 @@
+// Package clitest checks what all commands of both programs have in common.
+package clitest

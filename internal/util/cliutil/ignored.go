@@ -1,0 +1,91 @@
+package cliutil
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+)
+
+// Ignored reports the parts of a command line that have no effect.
+type Ignored struct {
+	Warn func(text string)
+	// UsesAll, if not nil, reports whether the program has itself read every value of a flag that takes one.
+	UsesAll func(flag string) bool
+}
+
+// Watch makes every command of app warn of the flags in args that lose a value, and of arguments that it has
+// accepted although its ArgsUsage has no place for them. Call it after all commands are added.
+func (i Ignored) Watch(app *cli.App, args []string) {
+	Walk(app.Commands, func(command *cli.Command) {
+		action := command.Action
+		if action == nil {
+			return
+		}
+		command.Action = func(c *cli.Context) error {
+			line := splitArgs(app, args)
+			i.warnOfRepeats(app.Flags, line.global)
+			i.warnOfRepeats(command.Flags, line.local)
+			err := action(c)
+			if limit := len(strings.Fields(command.ArgsUsage)); err == nil && c.NArg() > limit && !strings.Contains(command.ArgsUsage, "...") {
+				i.Warn(fmt.Sprintf("%s ignored the argument %.100q and any after it", command.HelpName, syntax.Redact(c.Args().Get(limit))))
+			}
+			return err
+		}
+	})
+}
+
+// warnOfRepeats quotes no values, which can be secrets.
+func (i Ignored) warnOfRepeats(flags []cli.Flag, words []string) {
+	given := givenValues(flagTable(flags), words)
+	for _, flag := range flags {
+		name := flag.Names()[0]
+		var values []string
+		for _, alias := range flag.Names() {
+			values = append(values, given[alias]...)
+		}
+		switch list, ok := flag.(cli.DocGenerationSliceFlag); {
+		case !slices.ContainsFunc(values, func(value string) bool { return value != values[0] }) || i.UsesAll != nil && i.UsesAll(name):
+		case !ok || !list.IsSliceFlag():
+			i.Warn(fmt.Sprintf("--%s is given several times, and only its last value is used; give it once", name))
+		case strings.Contains(list.GetUsage(), "`KEY=VALUE`"):
+			for _, key := range conflictingKeys(values) {
+				i.Warn(fmt.Sprintf("--%s sets %.100q several times, and a key has only one value; give it once", name, key))
+			}
+		}
+	}
+}
+
+// givenValues returns the values of each flag in words, which are flags with their values.
+func givenValues(takesValue map[string]bool, words []string) map[string][]string {
+	given := map[string][]string{}
+	for ; len(words) > 0; words = words[1:] {
+		name, value, joined := strings.Cut(strings.TrimLeft(words[0], "-"), "=")
+		switch {
+		case joined:
+		case takesValue[name] && len(words) > 1:
+			words = words[1:]
+			value = words[0]
+		default:
+			value = "true"
+		}
+		given[name] = append(given[name], value)
+	}
+	return given
+}
+
+// conflictingKeys returns the keys that have different values among KEY=VALUE pairs.
+func conflictingKeys(pairs []string) (keys []string) {
+	last := map[string]string{}
+	for _, pair := range pairs {
+		key, value, ok := strings.Cut(pair, "=")
+		if earlier, seen := last[key]; ok && seen && earlier != value && !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+		last[key] = value
+	}
+	return keys
+}
