@@ -125,7 +125,7 @@ func (s *sender) write(ctx context.Context, k call) (api.PinResult, error) {
 	}
 	// Other servers, such as IPFS Cluster, send no index, which leaves 0.
 	out.Index, _ = strconv.ParseUint(header.Get("X-Cluster-Index"), 10, 64)
-	out.Warning = header.Get("X-Cluster-Warning")
+	out.Warning = strings.Join(header.Values("X-Cluster-Warning"), "; ")
 	return out, nil
 }
 

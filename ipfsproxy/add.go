@@ -64,6 +64,10 @@ func (p *proxy) add(ctx context.Context, c *call, a *response) error {
 		if c.has("to-files") && out.Cid.Defined() && !strings.Contains(out.Name, "/") {
 			roots = append(roots, out)
 		}
+		if out.Cid.Defined() {
+			out.Warning = strings.TrimSpace(out.Warning + " " + c.fieldsWarning())
+			a.warn(out.Warning)
+		}
 		if silent {
 			return nil
 		}

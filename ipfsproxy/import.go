@@ -58,6 +58,9 @@ func (p *proxy) dagImport(ctx context.Context, c *call, a *response) error {
 	err = p.deps.Adder.Add(ctx, c.upload, params, func(out api.AddedOutput) error {
 		stats.BlockCount += out.Blocks
 		stats.BlockBytesCount += out.Bytes
+		if out.Missing == nil {
+			a.warn(out.Warning)
+		}
 		if !out.Cid.Defined() || silent && out.Missing == nil {
 			return nil
 		}

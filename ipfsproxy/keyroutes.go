@@ -32,6 +32,9 @@ var (
 	resolveOptions   = []option{{"recursive", "r", boolOpt}, {"nocache", "n", boolOpt}, {"stream", "s", boolOpt}}
 	publishOptions   = []option{keyOption, {"resolve", "", boolOpt}, {"lifetime", "t", stringOpt}, {"ttl", "", stringOpt},
 		{"quieter", "Q", boolOpt}, {"sequence", "", stringOpt}, {"pin", "", boolOpt}}
+
+	nodePublishOptions = []string{"allow-offline", "allow-delegated", "v1compat", ipnsBaseOption.name}
+	nodeResolveOptions = []string{"dht-record-count", "dhtrc", "dht-timeout", "dhtt"}
 )
 
 var keyRoutes = map[string]keyRoute{
@@ -39,12 +42,12 @@ var keyRoutes = map[string]keyRoute{
 	"key/import":   {route{options: keyImportOptions, args: []string{"name"}, file: "key", element: "KeyOutput"}, createsOwned, (*keyring).importKey},
 	"key/list":     {route{options: keyListOptions, element: "KeyOutputList"}, hasOwned, (*keyring).list},
 	"key/ls":       {route{options: keyListOptions, element: "KeyOutputList"}, hasOwned, (*keyring).list},
-	"key/rm":       {route{options: keyListOptions, args: []string{"name"}, stdin: true, element: "KeyOutputList"}, hasOwned, (*keyring).remove},
+	"key/rm":       {route{options: keyListOptions, args: []string{"name"}, stdin: true, variadic: true, element: "KeyOutputList"}, hasOwned, (*keyring).remove},
 	"key/rename":   {route{options: keyRenameOptions, args: []string{"name", "newName"}, element: "KeyRenameOutput"}, hasOwned, (*keyring).rename},
 	"key/sign":     {route{options: keySignOptions, file: "data", element: "KeySignOutput"}, selectsOwned, (*keyring).sign},
 	"key/verify":   {route{options: keySignOptions, file: "data", element: "KeyVerifyOutput"}, selectsOwned, (*keyring).verify},
-	"name/publish": {route{options: publishOptions, args: []string{"ipfs-path"}, stdin: true, element: "IpnsEntry"}, selectsOwned, (*keyring).publish},
-	"name/resolve": {route{options: resolveOptions, args: []string{"name"}, element: "ResolvedPath"}, resolvesOwned, (*keyring).resolveName},
+	"name/publish": {route{options: publishOptions, unchecked: nodePublishOptions, args: []string{"ipfs-path"}, stdin: true, element: "IpnsEntry"}, selectsOwned, (*keyring).publish},
+	"name/resolve": {route{options: resolveOptions, unchecked: nodeResolveOptions, args: []string{"name"}, element: "ResolvedPath"}, resolvesOwned, (*keyring).resolveName},
 }
 
 // createsOwned leaves a new key to the node, where every token with the scope node can use it, unless the

@@ -90,6 +90,7 @@ func (k *keyring) importKey(ctx context.Context, c *call, a *response) error {
 
 // file returns the command's file argument.
 func (c *call) file() (io.Reader, error) {
+	c.readsOneFile = true
 	part, err := c.upload.NextPart()
 	if err != nil {
 		return nil, fmt.Errorf("expected a file argument: %w", err)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/uploadform"
 )
 
 // optionType is Kubo's name for the type of an option.
@@ -56,6 +57,10 @@ type call struct {
 	options map[string]string // by full name; known options are type-checked
 	args    []string
 	upload  *multipart.Reader // nil unless the body is a multipart form
+
+	doubled      []string         // options that have different values under their two names
+	form         *uploadform.Form // the fields of upload
+	readsOneFile bool             // the command has read the first part of upload, and reads no other
 }
 
 // parse reads options and arguments as Kubo does, with Kubo's error texts.
@@ -64,7 +69,7 @@ func parse(r *http.Request, route route) (*call, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid query string: %w", err)
 	}
-	c := &call{request: r, values: values, options: make(map[string]string)}
+	c := &call{request: r, values: values, options: make(map[string]string), form: uploadform.Watch(r)}
 	known := make(map[string]option)
 	for _, o := range slices.Concat(globalOptions, route.options) {
 		known[o.name] = o
@@ -103,6 +108,9 @@ func (c *call) setOption(name string, known map[string]option) error {
 			shown = "empty value"
 		}
 		return fmt.Errorf("could not convert %s to type %q (for option %q)", shown, o.kind, "-"+o.name)
+	}
+	if c.has(o.name) && c.text(o.name) != values[0] {
+		c.doubled = append(c.doubled, o.name)
 	}
 	c.options[o.name] = values[0]
 	return nil

@@ -203,7 +203,7 @@ func (p *proxy) pinUpdate(ctx context.Context, c *call, a *response) error {
 		return err
 	}
 	if !from.Equals(to.Cid) {
-		if err := p.replace(ctx, pin, api.RequestKey(c.args[0]), to, c.flag("unpin", true)); err != nil {
+		if err := p.replace(ctx, a, pin, api.RequestKey(c.args[0]), to, c.flag("unpin", true)); err != nil {
 			return err
 		}
 	}
@@ -216,7 +216,7 @@ const replaceTimeout = 10 * time.Second
 
 // replace pins the CID to with the options of the pin old and, if unpin is set, removes old once
 // the new pin is stored. With claim, it removes only that request for old.
-func (p *proxy) replace(ctx context.Context, old api.Pin, claim *string, to api.Cid, unpin bool) error {
+func (p *proxy) replace(ctx context.Context, a *response, old api.Pin, claim *string, to api.Cid, unpin bool) error {
 	named := p.protectedOnlyByNames(ctx, old)
 	if old.Protect && unpin && !named { // checked before anything changes
 		return api.Errorf(api.CodeProtected, "%s is protected and cannot be unpinned through this API; use unpin=false to keep both pins", old.Cid)
@@ -225,6 +225,7 @@ func (p *proxy) replace(ctx context.Context, old api.Pin, claim *string, to api.
 	if err != nil {
 		return err
 	}
+	a.warn(change.warning)
 	if !unpin {
 		return p.await(ctx, []pinChange{change}, true, nil)
 	}

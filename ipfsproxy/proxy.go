@@ -163,23 +163,29 @@ type route struct {
 	file    string   // name of the required file argument
 	listing bool     // only reads pins, so it can show those of all namespaces
 	element string   // XML element name of an output
-	run     func(p *proxy, ctx context.Context, c *call, a *response) error
+	// unchecked are further options, whose values are not type-checked: the node or the handler reads them, or
+	// they cannot change the result.
+	unchecked []string
+	pins      bool // it reads the cluster's pin options
+	variadic  bool // it reads any number of arguments
+	run       func(p *proxy, ctx context.Context, c *call, a *response) error
 }
 
 // routes implements the commands that kuborpc assigns to the cluster, some only with certain options.
 var routes = map[string]route{
-	"pin/add":    {options: pinAddOptions, args: []string{"ipfs-path"}, stdin: true, element: pinAddElement, run: (*proxy).pinAdd},
-	"pin/rm":     {options: pinRmOptions, args: []string{"ipfs-path"}, stdin: true, element: "PinOutput", run: (*proxy).pinRm},
-	"pin/ls":     {options: pinLsOptions, listing: true, element: "PinLsOutputWrapper", run: (*proxy).pinLs},
+	"pin/add": {options: pinAddOptions, args: []string{"ipfs-path"}, stdin: true, variadic: true, element: pinAddElement,
+		pins: true, unchecked: []string{"type"}, run: (*proxy).pinAdd},
+	"pin/rm":     {options: pinRmOptions, args: []string{"ipfs-path"}, stdin: true, variadic: true, element: "PinOutput", run: (*proxy).pinRm},
+	"pin/ls":     {options: pinLsOptions, unchecked: []string{"paths"}, variadic: true, listing: true, element: "PinLsOutputWrapper", run: (*proxy).pinLs},
 	"pin/update": {options: pinUpdateOptions, args: []string{"from-path", "to-path"}, element: "PinOutput", run: (*proxy).pinUpdate},
 	"pin/verify": {options: pinVerifyOptions, listing: true, element: "PinVerifyRes", run: (*proxy).pinVerify},
-	"add":        {options: addOptions, file: "path", element: "AddEvent", run: (*proxy).add},
+	"add":        {options: addOptions, unchecked: []string{"mode", "layout"}, pins: true, file: "path", element: "AddEvent", run: (*proxy).add},
 	"repo/stat":  {options: repoStatOptions, element: "Stat", run: (*proxy).repoStat},
 	"stats/repo": {options: repoStatOptions, element: "Stat", run: (*proxy).repoStat},
 	"repo/gc":    {options: repoGCOptions, element: "GcResult", run: (*proxy).repoGC},
-	"block/put":  {options: putOptions, file: "data", element: "BlockStat", run: (*proxy).put},
-	"dag/put":    {options: putOptions, file: "object data", element: "OutputObject", run: (*proxy).put},
-	"dag/import": {options: importOptions, file: "path", element: "CarImportOutput", run: (*proxy).dagImport},
+	"block/put":  {options: putOptions, unchecked: blockPutOptions, file: "data", element: "BlockStat", run: (*proxy).put},
+	"dag/put":    {options: putOptions, unchecked: dagPutOptions, file: "object data", element: "OutputObject", run: (*proxy).put},
+	"dag/import": {options: importOptions, pins: true, file: "path", element: "CarImportOutput", run: (*proxy).dagImport},
 }
 
 // ServeHTTP runs a command in the cluster, forwards it in normalized form to the node, or refuses it.
@@ -260,6 +266,7 @@ func (p *proxy) serveCommand(w *responseWriter, r *http.Request, command string,
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
+	c.warnOfIgnored(w.Header(), found)
 	ctx, cancel := c.withTimeout(r.Context())
 	defer cancel()
 	a := &response{w: w, spools: p.deps.Spools, encoding: encoding, element: found.element, text: encoding == encodingText,
@@ -273,5 +280,6 @@ func (p *proxy) serveCommand(w *responseWriter, r *http.Request, command string,
 		a.fail(c.explainTimeout(ctx, err))
 		return
 	}
+	c.warnOfParts(a, found)
 	a.finish()
 }

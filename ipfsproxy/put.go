@@ -27,6 +27,12 @@ const maxConcurrentPins = 64
 
 var putOptions = []option{{"pin", "", boolOpt}}
 
+// The options that the node reads.
+var (
+	blockPutOptions = []string{"cid-codec", "mhtype", "mhlen", "format", "f", allowBigBlock}
+	dagPutOptions   = []string{"store-codec", "input-codec", "hash", allowBigBlock}
+)
+
 // blockPutOutput is one output of block/put.
 type blockPutOutput struct {
 	Key  string
@@ -54,6 +60,10 @@ func (p *proxy) put(ctx context.Context, c *call, a *response) error {
 		return err
 	}
 	p.deps.Unpinned.ChargeFailed(ctx, stored.Load(), rec.err())
+	a.warn(c.fieldsWarning())
+	for _, change := range changes {
+		a.warn(change.warning)
+	}
 	if err := p.await(ctx, changes, false, nil); err != nil {
 		return err
 	}
@@ -170,7 +180,7 @@ func (p *proxy) pinAll(ctx context.Context, requests []api.PinRequest) ([]pinCha
 			if err != nil {
 				return fmt.Errorf("block %s was stored on one peer but could not be pinned: %w", request.Cid, err)
 			}
-			changes[i].pin = result.Pin
+			changes[i] = pinChange{pin: result.Pin, warning: result.Warning}
 			return nil
 		})
 	}

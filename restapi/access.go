@@ -14,7 +14,7 @@ import (
 
 // serveOperation runs the handler of o if the caller has the required token scope. It writes an
 // audit record of a successful administrative change, unless the handler does that itself.
-func (s *server) serveOperation(w http.ResponseWriter, r *http.Request, o *entry, known parameters) {
+func (s *server) serveOperation(w http.ResponseWriter, r *http.Request, o *entry, declared []route.Param, known parameters) {
 	scope := o.Scope
 	if o.OrScope != "" && api.CallerOf(r.Context()).May(o.OrScope) {
 		scope = o.OrScope
@@ -25,6 +25,7 @@ func (s *server) serveOperation(w http.ResponseWriter, r *http.Request, o *entry
 		return
 	}
 	q := parseQuery(r, known)
+	warnOfIgnored(w.Header(), r, &o.Route, declared, q)
 	if s.config.Auditor == nil || o.Scope != api.ScopeAdmin || o.Method == http.MethodGet || o.Audited {
 		o.serve(w, r, q)
 		return

@@ -2,10 +2,14 @@ package restapi
 
 import (
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/ignored"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/uploadform"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/param"
 )
@@ -28,6 +32,7 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 	if params.Wrap && params.ExpectedSize == 0 && r.ContentLength >= api.MinShardSize { // without Wrap, it may have several roots
 		params.ExpectedSize = uint64(r.ContentLength)
 	}
+	form := uploadform.Watch(r)
 	body, err := r.MultipartReader()
 	if err != nil {
 		s.fail(w, r, api.Errorf(api.CodeInvalid, "the body must be multipart/form-data with one part per file: %w", err))
@@ -52,6 +57,12 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 	out.end(s.adder.Add(r.Context(), body, params, func(item api.AddedOutput) error {
 		if item.Missing != nil && !params.Partial { // only with no-pin
 			return api.Errorf(api.CodeInvalid, "%s, with partial=true", item.Warning)
+		}
+		if item.Cid.Defined() {
+			fields := ignored.Stored(form.Fields())
+			if item.Warning = strings.TrimSpace(item.Warning + " " + fields); out.lines == nil { // the headers are not sent yet
+				route.Warn(w.Header(), fields)
+			}
 		}
 		return writeItem(out, item, func(e *encoder, item api.AddedOutput) { e.value(item) })
 	}))

@@ -12,10 +12,13 @@ import (
 	"mime"
 	"net/http"
 	"strconv"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/ignored"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
@@ -67,10 +70,13 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	out.trailer = func(h http.Header) { h.Set(headerIndex, strconv.FormatUint(index, 10)) }
 	if dry {
 		s.refresh(w, r)
-		err = sendAll(out, cancel, s.service.PreviewUnpins(ctx, s.dryRunLines(ctx, lines)), (*encoder).unpinPreview)
+		err = sendAll(out, cancel, s.service.PreviewUnpins(ctx, s.dryRunLines(ctx, lines)), func(e *encoder, p api.UnpinPreview) {
+			e.unpinPreview(p, in.takeWarning(p.Line))
+		})
 	} else {
 		err = sendAll(out, cancel, s.service.Bulk(ctx, lines), func(e *encoder, result api.BulkResult) {
 			index = max(index, result.Index)
+			result.Warning = strings.TrimSpace(result.Warning + " " + in.takeWarning(result.Line))
 			e.bulkResult(result)
 		})
 	}
@@ -115,12 +121,22 @@ func (s *server) dryRunLines(ctx context.Context, lines iter.Seq[api.BulkLine]) 
 }
 
 // unpinPreview writes the preview of a line, or its error.
-func (e *encoder) unpinPreview(p api.UnpinPreview) {
+func (e *encoder) unpinPreview(p api.UnpinPreview, warning string) {
 	if p.Err != nil {
 		e.bulkResult(api.BulkResult{Line: p.Line, Cid: p.Cid, Err: p.Err})
 		return
 	}
 	e.value(p)
+	e.warning(warning)
+}
+
+// warning adds a warning, if there is one, to the object that was written last.
+func (e *encoder) warning(text string) {
+	if text != "" && e.err == nil {
+		e.buf = append(e.buf[:len(e.buf)-1], `,"warning":`...)
+		e.text(text)
+		e.raw("}")
+	}
 }
 
 // bulkError is the result of a failed line.
@@ -134,11 +150,7 @@ type bulkError struct {
 func (e *encoder) bulkResult(r api.BulkResult) {
 	if r.Err == nil {
 		e.pin(r.Pin)
-		if r.Warning != "" {
-			e.buf = append(e.buf[:len(e.buf)-1], `,"warning":`...)
-			e.text(r.Warning)
-			e.raw("}")
-		}
+		e.warning(r.Warning)
 		return
 	}
 	e.value(bulkError{errorBody{Code: r.Err.Code.HTTPStatus(), Message: r.Err.Message, Reason: r.Err.Code, Confirm: r.Err.Confirm}, r.Line,
@@ -175,10 +187,31 @@ type bulkReader struct {
 	size int    // bytes of the last line
 	next int    // number of the next line
 	err  error  // error reading the body
+	// inLongLine is set after a line was refused for its length, while its end is still unread.
+	inLongLine bool
+
+	mu       sync.Mutex
+	warnings map[int]string // about the lines whose results are not sent yet, by number
+}
+
+// takeWarning returns the warning about the text of a line, or "". It may be called while lines are read.
+func (b *bulkReader) takeWarning(line int) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	defer delete(b.warnings, line)
+	return b.warnings[line]
+}
+
+func (b *bulkReader) warn(line int, text string) {
+	if text != "" {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.warnings[line] = text
+	}
 }
 
 func newBulkReader(body io.Reader, id string, first int) *bulkReader {
-	return &bulkReader{in: bufio.NewReaderSize(body, api.MaxBulkLine), id: id, next: first}
+	return &bulkReader{in: bufio.NewReaderSize(body, api.MaxBulkLine), id: id, next: first, warnings: map[int]string{}}
 }
 
 // lines yields the lines of the body, once. Blank lines are numbered but skipped.
@@ -195,7 +228,9 @@ func (b *bulkReader) lines() iter.Seq[api.BulkLine] {
 				line.Err = api.Errorf(api.CodeTooLarge, "the line exceeds %d bytes", api.MaxBulkLine)
 			case len(data) > 0 && err == nil:
 				line.RequestID = b.requestID(line.Line, data)
-				line.Err = api.AsError(line.UnmarshalJSON(data))
+				if line.Err = api.AsError(line.UnmarshalJSON(data)); line.Err == nil && line.Unpin {
+					b.warn(line.Line, ignored.OfUnpin(data))
+				}
 			}
 			if (tooLong || len(data) > 0 && err == nil) && !yield(line) {
 				return
@@ -212,17 +247,21 @@ func (b *bulkReader) lines() iter.Seq[api.BulkLine] {
 	}
 }
 
-// read returns the next line. The last line needs no newline; io.EOF follows on the next call.
+// read returns the next line. The last line needs no newline; io.EOF follows on the next call. A line
+// that is too long is reported at the limit, and the next call skips its rest.
 func (b *bulkReader) read() (data []byte, tooLong bool, err error) {
-	data, err = b.in.ReadSlice('\n')
-	for errors.Is(err, bufio.ErrBufferFull) {
-		tooLong = true
+	for b.inLongLine {
 		_, err = b.in.ReadSlice('\n')
+		b.inLongLine = errors.Is(err, bufio.ErrBufferFull)
 	}
-	if errors.Is(err, io.EOF) && len(data) > 0 {
+	if err != nil {
+		return nil, false, err
+	}
+	data, err = b.in.ReadSlice('\n')
+	if b.inLongLine = errors.Is(err, bufio.ErrBufferFull); b.inLongLine || errors.Is(err, io.EOF) && len(data) > 0 {
 		err = nil
 	}
-	return data, tooLong, err
+	return data, b.inLongLine, err
 }
 
 // requestID derives a 32-character request ID from the request's key and the line's number and content.

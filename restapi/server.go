@@ -113,14 +113,15 @@ func (s *server) now() time.Time {
 // register adds the operations to the router.
 func (s *server) register(operations []entry) {
 	for _, o := range operations {
-		known := newParamSet(o.All())
+		declared := o.All()
+		known := newParamSet(declared)
 		methods := []string{o.Method}
 		if o.Method == http.MethodGet {
 			methods = append(methods, http.MethodHead)
 		}
 		s.router.HandleFunc(o.Path, func(w http.ResponseWriter, r *http.Request) {
 			route.Report(w, o.Path)
-			s.serveOperation(w, r, &o, known)
+			s.serveOperation(w, r, &o, declared, known)
 		}).Methods(methods...)
 	}
 	s.router.NotFoundHandler = http.HandlerFunc(s.notFound)

@@ -11,7 +11,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/ignored"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/uploadform"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
@@ -75,7 +77,7 @@ func (s *server) uploadOperations() []entry {
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Lists the supported version and extensions of the [tus protocol](https://tus.io/protocols/resumable-upload) in headers."}),
 		op("POST", "/uploads", u.createResumable, route.Route{
-			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
+			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true, ReadsBody: true,
 			Summary: "Creates a resumable (tus) upload of `Upload-Length` bytes, and returns in `Location` its path, which every peer serves. " +
 				"The parameters may also be keys of `Upload-Metadata`. See [uploads](../guides/uploads.md).",
 			Params: slices.Concat(ops.UploadName.Docs(), ops.UploadParams.Docs()), Sets: ops.PinOptions.Sets,
@@ -86,7 +88,7 @@ func (s *server) uploadOperations() []entry {
 				"While the peer that stores an upload cannot be reached, requests about it get status 423 with the reason `unavailable`.",
 			Status: http.StatusOK, Errors: []api.Code{api.CodeNotFound}}),
 		op("PATCH", "/uploads/{id}", u.resumable, route.Route{
-			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
+			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true, ReadsBody: true,
 			Summary: "Appends to a resumable upload at `Upload-Offset`. The last byte is acknowledged, with `X-Cluster-Cid`, " +
 				"when the file is added; if the add fails, send that byte again.",
 			Errors: route.WithCodes(addErrors, api.CodeNotFound)}),
@@ -138,7 +140,9 @@ func (u uploadAPI) addByURL(w http.ResponseWriter, r *http.Request, q *query) {
 		u.fail(w, r, q.err)
 		return
 	}
+	form := uploadform.Watch(r)
 	root, err := u.uploads.AddByURL(r, pathVar(r, "secret"), filename)
+	route.Warn(w.Header(), ignored.Skipped(form.Fields()))
 	u.respond(w, r, root, err)
 }
 

@@ -161,6 +161,8 @@ func (s *server) replaceClaim(w http.ResponseWriter, r *http.Request) {
 	}
 	if old.ID.Cid != nextID.Cid {
 		route.Warn(w.Header(), replaced.Warning)
+	} else {
+		route.Warn(w.Header(), reduction.ResetWarning(nextID.Cid, options, old.Options, result.Claim.Options))
 	}
 	if claims, _ := s.claims.ClaimsOn(ctx, nextID.Cid); slices.ContainsFunc(claims, func(c api.Claim) bool { return c.ID != nextID && !isReplaced(c) }) {
 		route.Warn(w.Header(), result.Warning) // otherwise it is about the request that was just replaced

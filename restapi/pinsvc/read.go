@@ -36,6 +36,7 @@ func readPin(w http.ResponseWriter, r *http.Request) (body pinBody, options api.
 	if options, err = body.options(); err != nil {
 		return body, options, "", err
 	}
+	body.warnOfIgnored(w.Header(), data)
 	id, err = requestID(r, body)
 	return body, options, id, err
 }

@@ -17,7 +17,8 @@ type operation struct {
 func (s *server) operations() []operation {
 	const one = "/pins/{requestid}"
 	scoped := func(method, path string, scope api.Scope, summary string, params ...route.Param) route.Route {
-		return route.Route{Method: method, Path: path, Scope: scope, Reach: route.OneNamespace, Summary: summary, Params: params}
+		return route.Route{Method: method, Path: path, Scope: scope, Reach: route.OneNamespace, Summary: summary, Params: params,
+			ReadsBody: method == http.MethodPost}
 	}
 	return []operation{
 		{Route: scoped("GET", "/pins", api.ScopeRead, "lists pin requests, newest first; `count` is the number of matches", listParams()...),
@@ -38,10 +39,10 @@ func (s *server) operations() []operation {
 
 func listParams() []route.Param {
 	return []route.Param{
-		{Name: "cid", Kind: route.Cids, Description: "only these CIDs"},
+		{Name: "cid", Kind: route.Cids, Description: "only these CIDs", Repeatable: true},
 		{Name: "name", Kind: route.Text, Description: "pin name, compared according to `match`"},
 		{Name: "match", Kind: route.Text, Description: "`exact`, `iexact`, `partial` or `ipartial`; default: `exact`"},
-		{Name: "status", Kind: route.Names, Description: "`queued`, `pinning`, `pinned`, `failed`; default: `pinned`"},
+		{Name: "status", Kind: route.Names, Description: "`queued`, `pinning`, `pinned`, `failed`; default: `pinned`", Repeatable: true},
 		{Name: "before", Kind: route.Time, Description: "only pins created before this time; for the next page, pass `created` of the last " +
 			"result"},
 		{Name: "after", Kind: route.Time, Description: "only pins created after this time"},

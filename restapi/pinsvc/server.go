@@ -75,6 +75,7 @@ func New(service Service, config Config) http.Handler {
 				s.fail(w, req, refusal)
 				return
 			}
+			warnOfIgnored(w.Header(), req, &o.Route)
 			o.serve(w, req)
 		}).Methods(methods...)
 	}
@@ -102,6 +103,7 @@ func (s *server) create(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
+	route.Warn(w.Header(), result.Warning)
 	s.respond(w, r, http.StatusAccepted, s.statusOf(r.Context(), result.Pin))
 }
 
@@ -161,6 +163,7 @@ func (s *server) replace(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
+	route.Warn(w.Header(), result.Warning)
 	if !other {
 		s.respond(w, r, http.StatusAccepted, s.statusOf(r.Context(), result.Pin))
 		return

@@ -57,7 +57,7 @@ func (p Param[In]) Given(from Source) bool { return from.Query.Get(p.Docs[0].Nam
 // Query declares a query parameter that is stored in a field. If it is absent or empty, the field is left as it is.
 func Query[In, T any](name string, t Type[T], field func(*In) *T, doc string) Param[In] {
 	return Param[In]{
-		Docs: []route.Param{{Name: name, Kind: t.Kind, Description: doc}},
+		Docs: []route.Param{{Name: name, Kind: t.Kind, Description: doc, Repeatable: t.repeatable}},
 		Read: func(in *In, from Source) (err error) {
 			if text := t.text(from.Query[name]); text != "" {
 				*field(in), err = t.Parse(text)

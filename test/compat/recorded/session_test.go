@@ -126,6 +126,9 @@ func fill(text string, vars map[string]string) string {
 	})
 }
 
+// warned is the title suffix of steps that may get a warning, because the client sends something without effect.
+const warned = "(warned)"
+
 // play runs a step. The error describes what a client would not have understood.
 func (p *player) play(s step) error {
 	var body io.Reader = strings.NewReader(p.fill(s.body))
@@ -171,6 +174,9 @@ func (p *player) play(s step) error {
 	}
 	if err != nil {
 		return fmt.Errorf("after %q: %w", data, err)
+	}
+	if warning := response.Header.Get("X-Cluster-Warning"); warning != "" && !strings.HasSuffix(s.title, warned) {
+		return fmt.Errorf("a needless warning: %s", warning)
 	}
 	if err := p.check(s, response, data); err != nil {
 		return fmt.Errorf("%w\n%s %v\n%.500s", err, response.Status, response.Header, data)

@@ -41,6 +41,7 @@ type Route struct {
 	Params    []Param    // query parameters of this route only
 	Sets      []Set      // query parameters shared with other routes
 	Body      *Body      // nil if the request has no body
+	ReadsBody bool       // the handler reads a body that another specification describes
 	Responses []any      // a value of each response type; empty means 204
 	Status    int        // success status of a route without Responses, if not 204
 	Stream    bool       // the response is one JSON object per line, or 204 if there are none
@@ -72,6 +73,7 @@ type Param struct {
 	Name        string // a name ending in "-KEY" matches every name with that prefix
 	Kind        Kind
 	Description string
+	Repeatable  bool // the handler reads every value, not only the first
 }
 
 // Kind is the type of a parameter's value.
