@@ -70,9 +70,7 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	out.trailer = func(h http.Header) { h.Set(headerIndex, strconv.FormatUint(index, 10)) }
 	if dry {
 		s.refresh(w, r)
-		err = sendAll(out, cancel, s.service.PreviewUnpins(ctx, s.dryRunLines(ctx, lines)), func(e *encoder, p api.UnpinPreview) {
-			e.unpinPreview(p, in.takeWarning(p.Line))
-		})
+		err = sendAll(out, cancel, s.service.PreviewUnpins(ctx, s.dryRunLines(ctx, lines)), in.encodePreview)
 	} else {
 		err = sendAll(out, cancel, s.service.Bulk(ctx, lines), func(e *encoder, result api.BulkResult) {
 			index = max(index, result.Index)
@@ -120,8 +118,9 @@ func (s *server) dryRunLines(ctx context.Context, lines iter.Seq[api.BulkLine]) 
 	}
 }
 
-// unpinPreview writes the preview of a line, or its error.
-func (e *encoder) unpinPreview(p api.UnpinPreview, warning string) {
+// encodePreview writes the preview of a line, or its error.
+func (b *bulkReader) encodePreview(e *encoder, p api.UnpinPreview) {
+	warning := b.takeWarning(p.Line)
 	if p.Err != nil {
 		e.bulkResult(api.BulkResult{Line: p.Line, Cid: p.Cid, Err: p.Err})
 		return
