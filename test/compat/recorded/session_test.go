@@ -126,7 +126,7 @@ func fill(text string, vars map[string]string) string {
 	})
 }
 
-// warned is the title suffix of steps that may get a warning, because the client sends something without effect.
+// warned is the title suffix of steps that may get a warning, because they lose an input or an option.
 const warned = "(warned)"
 
 // play runs a step. The error describes what a client would not have understood.

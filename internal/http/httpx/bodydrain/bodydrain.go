@@ -37,7 +37,7 @@ func Handler(next http.Handler) http.Handler {
 		own.Body = b
 		returned := false
 		defer func() { b.drain(r, control, returned) }()
-		out := &closingWriter{ResponseWriter: w, body: b}
+		out := &closingWriter{ResponseWriter: w, body: b, long: r.ContentLength < 0 || r.ContentLength > shortBody}
 		next.ServeHTTP(out, &own)
 		out.complete()
 		returned = true
@@ -111,25 +111,29 @@ func (b *body) drain(r *http.Request, control *http.ResponseController, flush bo
 // closingWriter adds "Connection: close" to a response that starts before the end of the body.
 // Reusing such a connection makes net/http panic with "invalid concurrent Body.Read call".
 //
-// It also gives a short error a Content-Length. Otherwise the response would end only after the drain.
+// It also gives the error for a long body a Content-Length. Otherwise the response would end only after the drain.
 type closingWriter struct {
 	http.ResponseWriter
 	body  *body
 	begun bool
+	long  bool // the body may exceed shortBody
 
 	heldStatus int // of an error that is not sent yet, or 0
 	held       []byte
 }
 
-// maxHeld is the size in bytes of the longest error that gets a Content-Length.
-const maxHeld = 4 << 10
+// Sizes in bytes.
+const (
+	maxHeld   = 4 << 10   // of the longest error that gets a Content-Length
+	shortBody = 256 << 10 // of a request that is drained quickly, so its error keeps its trailers, as in Kubo
+)
 
 func (c *closingWriter) WriteHeader(status int) {
 	if !c.begun && status >= http.StatusOK {
 		c.begun = true
 		if !c.body.ended.Load() {
 			c.Header().Set("Connection", "close")
-			if status >= http.StatusBadRequest && c.Header().Get("Content-Length") == "" {
+			if c.long && status >= http.StatusBadRequest && c.Header().Get("Content-Length") == "" {
 				c.heldStatus = status
 			}
 		}

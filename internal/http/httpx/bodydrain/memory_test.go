@@ -28,7 +28,7 @@ func TestDrainingTakesNoMemory(t *testing.T) {
 // A client that stops sending at an error waits for the end of the response, and the drain waits for that client.
 func TestEarlyErrorIsCompleteBeforeTheDrain(t *testing.T) {
 	for size, want := range map[int]string{0: "0", 10: "20", 1 << 20: ""} {
-		w, rest := httptest.NewRecorder(), strings.NewReader("rest")
+		w, rest := httptest.NewRecorder(), strings.NewReader(strings.Repeat("x", shortBody+1))
 		Handler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusRequestEntityTooLarge)
 			for range 2 {
