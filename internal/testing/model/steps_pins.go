@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -108,11 +110,14 @@ func (r *run) writeClaim(req *request, do func(context.Context) error) bool {
 	return accepted
 }
 
+// resetWarning matches the warning about options that a request did not set. It excuses nothing that it did set.
+var resetWarning = regexp.MustCompile(`Pinning \S+ again reset .*? in cluster-ctl\)\.`)
+
 func (r *run) warns(warning string) bool {
 	if warning != "" {
 		r.notef("  warning: %s", warning)
 	}
-	return warning != ""
+	return strings.TrimSpace(resetWarning.ReplaceAllString(warning, "")) != ""
 }
 
 func (r *run) pin(s Step) {
