@@ -162,7 +162,7 @@ func (p program) openDataDir(c *cli.Context, settings *config.Effective, logger 
 	if err != nil {
 		return datadir.Peer{}, nil, err
 	}
-	deployment := join.Deployment{Secret: secret, Founder: c.String("founder"), Join: joinAddresses(c)}
+	deployment := join.Deployment{Secret: secret, Founder: syntax.Trim(c.String("founder")), Join: joinAddresses(c)}
 	before, _ := datadir.Load(dir) // zero for a new peer; Enter reports other errors
 	entered, err := join.Enter(c.Context, dir, deployment, settings.Config, apiVersion(), logger)
 	if err != nil || entered.Identity.ID == before.Identity.ID {
