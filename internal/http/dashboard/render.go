@@ -151,7 +151,7 @@ func noticeText(key string) string {
 		"maintenance-end":   "Maintenance has ended.",
 		"rebalance":         "The rebalance has started.",
 		"rebalance-cancel":  "The rebalance was cancelled.",
-		"pin":               "The pin was stored.",
+		"pin":               "The pin was accepted.",
 		"retry":             "The holders were asked to retry.",
 		"link-revoke":       "The download link was revoked.",
 		"unpin":             "The pin was removed.",

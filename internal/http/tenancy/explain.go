@@ -67,7 +67,7 @@ func (s *Service) explainView(namespace string, view api.Pin, full api.Explanati
 	for _, p := range holders {
 		status := reports.Holder(p.Peer).PinInfoShort
 		out.Peers = append(out.Peers, api.PeerReason{Peer: p.Peer, PeerName: p.PeerName, Allocated: true, Chosen: true,
-			Why: "it holds the pin", Does: describe(status), Status: status})
+			Why: "the pin is allocated to it", Does: describe(status), Status: status})
 	}
 	out.Summary = fmt.Sprintf("complete on %d of %d holders", reports.Complete, len(holders))
 	return out, err
