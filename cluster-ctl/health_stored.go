@@ -39,7 +39,10 @@ type unstoredPin struct {
 func (p *program) checkStored(ctx context.Context) error {
 	cluster := p.upToDate()
 	// Without the scope admin this fails, whereas the list of namespaces would only be shorter.
-	if _, err := cluster.In(api.AllNamespaces).Count(ctx, api.PinFilter{}); err != nil {
+	if _, err := cluster.In(api.AllNamespaces).Count(ctx, api.PinFilter{}); api.CodeOf(err) == api.CodeForbidden {
+		return api.Errorf(api.CodeForbidden, "--stored checks all namespaces, which needs the scope admin; "+
+			"for your own pins use 'cluster-ctl import-pins --wait' or 'cluster-ctl status'")
+	} else if err != nil {
 		return err
 	}
 	var names []string

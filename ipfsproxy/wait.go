@@ -63,7 +63,7 @@ func (p *proxy) await(ctx context.Context, changes []pinChange, patient bool, re
 		switch {
 		case err == nil:
 			all = all.plus(result.Blocks, result.Bytes)
-		case errors.Is(err, writeack.ErrUnpinned):
+		case errors.Is(err, writeack.ErrUnpinned), errors.Is(err, api.ErrNotFound): // the latter if its namespace was removed
 			return err
 		case p.undo(ctx, change):
 			return fmt.Errorf("%w: %s is still pinned directly because its child blocks could not be fetched", err, change.pin.Cid)

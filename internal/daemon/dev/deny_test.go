@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ipfs/go-cid"
 
@@ -34,6 +35,9 @@ func TestTakedownRemovesEveryClaim(t *testing.T) {
 	if log := fmt.Sprint(must(collect(reader.Audit(ctx, api.AuditQuery{})))(t)); !strings.Contains(log, rule.ID) ||
 		strings.Contains(log, rule.Cid.String()) || strings.Contains(log, rule.Reason) {
 		t.Errorf("a reader of the audit log must see only the rule's ID: %s", log)
+	}
+	if _, err := a.WaitFor(ctx, as(cid.DagJSON), api.StatusPinned, 0, 10*time.Millisecond); !strings.Contains(fmt.Sprint(err), "has denied") {
+		t.Errorf("the wait for a denied pin: %v", err)
 	}
 	preview, removed := must(admin.Claimants(ctx, bad))(t).Claims, must(admin.RemoveClaims(ctx, bad))(t).Claims
 	if left := must(admin.Claimants(ctx, bad))(t).Claims; len(preview) != 6 || !slices.Equal(preview, removed) || len(left) > 0 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -34,6 +35,7 @@ type Deps struct {
 type Service struct {
 	cluster    *cluster.Cluster
 	pinset     *state.Pinset
+	denied     *denyrules.Checker
 	overQuota  func()
 	wall       func() time.Time
 	gcOutcomes func(context.Context, iter.Seq2[api.RepoGCStep, error]) iter.Seq2[api.RepoGCStep, error]
@@ -44,7 +46,7 @@ type Service struct {
 // New returns a Service that confines each call to the cluster in deps to the caller's namespace.
 func New(deps Deps) *Service {
 	return &Service{cluster: deps.Cluster, pinset: deps.Pinset, overQuota: deps.OverQuota, wall: deps.Wall, unused: deps.Unused, isIndex: deps.IsIndex,
-		gcOutcomes: deps.GCOutcomes}
+		gcOutcomes: deps.GCOutcomes, denied: denyrules.NewChecker(deps.Pinset)}
 }
 
 func isAdmin(ctx context.Context) bool { return caller.Of(ctx).May(api.ScopeAdmin) }

@@ -63,6 +63,9 @@ func (s *Service) Status(ctx context.Context, c api.Cid, local bool) (api.Global
 		return api.GlobalPinInfo{}, err
 	}
 	info, err := s.cluster.StatusIn(ctx, namespace, c, local)
+	if err == nil && !local {
+		info, err = s.failIfDenied(info)
+	}
 	if err != nil {
 		return info, err
 	}
@@ -86,6 +89,9 @@ func (s *Service) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[ap
 	}
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		for info, err := range all {
+			if err == nil && len(q.Cids) > 0 && q.Filter == api.StatusUndefined && !q.Local && !q.Holdings {
+				info, err = s.failIfDenied(info)
+			}
 			if err == nil {
 				info, err = s.withOthers(ctx, q.Pins.Namespace, info)
 			}
