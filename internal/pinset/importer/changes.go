@@ -118,7 +118,7 @@ func (i *Importer) showChanges() {
 		fmt.Fprintf(i.Log, "  %-6s  %s: %s\n", c.Outcome, c.subject(), c.Detail)
 	}
 	if kinds := slices.Compact(slices.Sorted(slices.Values(i.keptKinds))); len(kinds) > 0 {
-		fmt.Fprintf(i.Log, "warning: the %s leaves the changes marked \"keep\" as they are; to get the saved state back, repeat it with --revert %s\n",
+		fmt.Fprintf(i.Log, "warning: the %s leaves the changes marked \"keep\" as they are; --revert %s restores the saved state of those kinds\n",
 			i.action(), strings.Join(kinds, ","))
 	}
 }
