@@ -1937,7 +1937,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Lists this peer's routes and the query parameters that each supports. Unknown parameters are ignored, so check here before you rely on a new one.
+      summary: Lists this peer's routes and the query parameters that each supports. Unknown parameters only get a warning, so check here before you rely on a new one.
   /changes:
     get:
       description: 'Scope: `read`.'
@@ -2635,7 +2635,7 @@ paths:
       description: 'Scope: `admin`.'
       operationId: postDenyName
       parameters:
-        - description: an IPNS key or a domain (required)
+        - description: an IPNS key or a domain, with or without a path (required)
           in: query
           name: name
           schema:
@@ -2694,7 +2694,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Stops every peer from serving an IPNS name or a domain, whatever it points to. Remove the rule by its cid.
+      summary: Stops every peer from serving an IPNS name, a domain or a directory below one, whatever it points to. Remove the rule by its cid.
   /deny-target:
     get:
       description: 'Scope: `admin`.'
@@ -13885,6 +13885,10 @@ components:
         reason:
           description: machine-readable failure reason (see docs/operations/troubleshooting.md); absent if nothing failed, and from older versions
           type: string
+        shards:
+          description: the number of the pin's shards that are allocated to the peer. A peer that has shards but not the root has the status remote
+          minimum: 0
+          type: integer
         status:
           type: string
         timestamp:
