@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -23,7 +24,7 @@ func getCommand(p *program) *cli.Command {
 		Usage:     "Download a stored file or directory",
 		ArgsUsage: "PATH",
 		Description: contentPathHelp + "\n\nThe download appears under its name only when it is complete, and is removed after an error " +
-			"or an interrupt. Stored names cannot lead outside the target, and symlinks are created but followed only in --output.\n\n" +
+			"or an interrupt. Stored names cannot lead outside the target, and symlinks are created but never followed.\n\n" +
 			"Examples:\n  cluster-ctl get CID/photos\n  cluster-ctl get -o report.pdf CID\n  cluster-ctl get --format car -o - CID > site.car",
 		Flags: []cli.Flag{
 			pinNameFlag(),
@@ -67,9 +68,15 @@ func (p *program) get(c *cli.Context) error {
 	} else {
 		format = api.ArchiveTar
 	}
+	link, notLink := os.Readlink(target.Path)
 	saved, err := p.saveDownload(c.Context, path, format, func(r io.Reader) (extract.Result, error) { return save(c.Context, r, target) })
 	if errors.Is(err, extract.ErrExists) {
 		return usagef("%v; choose another --output, or overwrite with --force", err)
+	}
+	// The link may be an earlier download, so following it would let stored content choose a file to overwrite.
+	if now, _ := os.Readlink(target.Path); err == nil && notLink == nil && now == "" {
+		p.Notef("warning: %s was a symlink to %s, and the download has replaced the link; to overwrite a link's target, name it in --output",
+			show.Name(target.Path), show.Name(link))
 	}
 	return printResult(&p.Screen, saved, err, func(w io.Writer, r extract.Result) {
 		fmt.Fprintf(w, "saved %s (%s, %s)\n", show.Name(r.Path), english.Plural(r.Files, "file", ""), humanize.IBytes(r.Bytes))

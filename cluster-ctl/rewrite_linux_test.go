@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
@@ -14,11 +15,26 @@ import (
 func TestGetKeepsWhatAFileIsToItsOwner(t *testing.T) {
 	for _, format := range []string{"files", "tar"} {
 		userfile.Check(t, "report", "old", "\x00\x00\x00", func(path string) error {
+			path, err := filepath.EvalSymlinks(path) // see TestGetReplacesASymlink
+			if err != nil {
+				return err
+			}
 			if code, _, problem := (storedContent{}).run(t.Context(), show.Screen{}, "get", "--force", "--format", format, "-o", path, storedCid); code != exitOK {
 				return errors.New(problem)
 			}
 			return nil
 		})
+	}
+}
+
+func TestGetReplacesASymlink(t *testing.T) {
+	file, link := filepath.Join(t.TempDir(), "file"), filepath.Join(t.TempDir(), "link")
+	if err := errors.Join(os.WriteFile(file, []byte("precious"), 0o600), os.Symlink(file, link)); err != nil {
+		t.Fatal(err)
+	}
+	code, _, warning := (storedContent{}).run(t.Context(), show.Screen{}, "get", "--force", "-o", link, storedCid)
+	if data, err := os.ReadFile(file); code != exitOK || string(data) != "precious" || !strings.Contains(warning, "replaced the link") {
+		t.Errorf("exit code %d, %q; the link's target has %.20q, %v", code, warning, data, err)
 	}
 }
 

@@ -111,8 +111,7 @@ func TestTargets(t *testing.T) {
 		{"file into a directory", "old", false, file, map[string]string{"/old/name": "=new", "/old/f": "=old"}},
 		{"existing file", "old/f", false, file, nil},
 		{"overwritten file", "old/f", true, file, map[string]string{"/old/f": "=new"}},
-		{"symlink over a symlink", "old/b", true, archive("r->x"), map[string]string{"/old/b": "->x"}},
-		{"existing symlink", "old/b", false, file, nil},
+		{"overwritten symlink", "old/b", true, file, map[string]string{"/old/b": "=new"}},
 		{"missing parent", "absent/new", true, file, nil},
 		{"directory over a file", "old/f", true, tree, nil},
 		{"directory over a symlink, undone", "old", true, archive("r/", "r/f=2", "r/b=3", "r/n=4", "r/a/", "r/a/a=evil"), nil},
@@ -233,17 +232,5 @@ func TestExistingDirectoryKeepsItsPermissions(t *testing.T) {
 	check(t, err)
 	if info.Mode().Perm() != 0o700 || info.ModTime().Unix() != 0 {
 		t.Errorf("%s, %s", info.Mode(), info.ModTime())
-	}
-}
-
-// The name of a download comes from its address, so a symlink of that name may be an earlier download.
-func TestOnlyASymlinkThatTheUserNamesIsFollowed(t *testing.T) {
-	for path, want := range map[string][2]string{"old": {"=new", "=precious"}, "old/b": {"->../outside/a", "=new"}} {
-		base := t.TempDir()
-		populate(t, base)
-		_, err := Tar(t.Context(), bytes.NewReader(archive("r=new")), Target{Path: filepath.Join(base, path), Name: "b", Overwrite: true})
-		if got := contents(t, base); err != nil || [2]string{got["/old/b"], got["/outside/a"]} != want {
-			t.Errorf("%s: %v, %v", path, got, err)
-		}
 	}
 }

@@ -50,10 +50,9 @@ type place struct{ dir, name string }
 
 func (p place) String() string { return filepath.Join(p.dir, p.name) }
 
-// locate resolves the target for content of a type. It follows symlinks only in
+// locate resolves the target for a directory or for other content. It follows symlinks only in
 // to.Path, which the user chose.
-func (to Target) locate(kind fs.FileMode) (_ place, err error) {
-	isDir := kind.IsDir()
+func (to Target) locate(isDir bool) (place, error) {
 	if info, err := os.Stat(to.Path); err == nil && info.IsDir() {
 		if isDir {
 			return place{to.Path, "."}, nil
@@ -70,11 +69,6 @@ func (to Target) locate(kind fs.FileMode) (_ place, err error) {
 	if path != to.Path && !isDir {
 		return place{}, fmt.Errorf("there is no directory %s; create it first", to.Path)
 	}
-	if info, absent := os.Lstat(path); absent == nil && info.Mode().Type() == fs.ModeSymlink && kind.IsRegular() && to.Overwrite {
-		if path, err = atomicfile.Resolve(path); err != nil {
-			return place{}, err
-		}
-	}
 	dir, name := filepath.Split(path)
 	return place{cmp.Or(dir, "."), name}, nil
 }
@@ -89,7 +83,7 @@ func checkName(name string) error {
 
 // save calls fill to build the download in a temporary directory, and moves it to the target.
 func save(ctx context.Context, to Target, kind fs.FileMode, fill func(*tree) error) (_ Result, err error) {
-	at, err := to.locate(kind)
+	at, err := to.locate(kind.IsDir())
 	if err != nil {
 		return Result{}, err
 	}
