@@ -384,17 +384,21 @@ func (i *Importer) store(ctx context.Context) error {
 		slices.SortFunc(replaced, func(a, b backup.Record) int { return b.Claims[0].Created.Compare(a.Claims[0].Created) })
 		last, err = sendInOrder(ctx, i.pinset.Import, append(replaced, detached...))
 	}
-	stored, present := sum.Changed+last.Changed, present+sum.Unchanged+last.Unchanged
+	i.logStored(sum.Changed+last.Changed, present+sum.Unchanged+last.Unchanged, kept)
+	if err != nil {
+		return i.errIncomplete(err)
+	}
+	return nil
+}
+
+// logStored prints the summary of an import. kept counts the pins among those present that differ from the file.
+func (i *Importer) logStored(stored, present, kept uint64) {
 	if !i.Snapshot { // a restore has its own summary
 		fmt.Fprintf(i.Log, "imported %d of %d pins: %d stored, %d already present\n", stored+present, i.scope.total(), stored, present)
 	}
 	if kept > 0 && !i.KeepChanges {
 		fmt.Fprintf(i.Log, "%d of those present keep options that differ from the file; --revert pin restores the saved ones\n", kept)
 	}
-	if err != nil {
-		return i.errIncomplete(err)
-	}
-	return nil
 }
 
 // source names the input in messages.

@@ -21,6 +21,7 @@ var common = []string{"internal/operation", "internal/shard/defaultcode", "inter
 	"internal/pinset/filename", "internal/pinset/held", "internal/storage/writeowner", "internal/pinset/mfstrees",
 	"internal/content/sourcegateway", "internal/parse/retryafter", "internal/parse/netconf",
 	"internal/replica/factors", "internal/replica/spread", "internal/replica/pacing", "internal/util/walltime",
+	"internal/util/serverpath",
 }
 
 // with returns base and more as a new list.
@@ -123,7 +124,7 @@ var layers = []layer{
 	{pkg: "rpc", may: []string{"internal/content/reuse", "internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
 	{pkg: "client", may: []string{"internal/content/filetree", "internal/http/httpx/route", "internal/replica/pinwait"}, why: "programs that import it should get few dependencies"},
 	{pkg: "internal/http/auth", may: []string{"internal/p2p/iplimit", "internal/parse/textfile"}, why: whyHandler},
-	{pkg: "internal/http/dashboard", may: []string{"client", "internal/http/httpx"}, why: "it reaches the cluster only through the REST API"},
+	{pkg: "internal/http/dashboard", may: []string{"client", "internal/http/httpx", "internal/parse/reported"}, why: "it reaches the cluster only through the REST API"},
 	{pkg: "internal/http/httpserver", may: []string{"internal/http/auth", "internal/http/httpx", "internal/p2p/iplimit", "internal/parse/textfile"}, why: whyHandler},
 
 	{pkg: "internal/daemon/adopt", may: []string{"config", "node", "internal/denylist", "internal/parse"}, why: whyFeature},
@@ -213,7 +214,7 @@ var layers = []layer{
 	{pkg: "internal/share", why: whySupport},
 	{pkg: "internal/spool", why: whySupport},
 	{pkg: "internal/storage", may: storage, why: whySupport},
-	{pkg: "internal/storage/datadir", may: with(storage, "config"), why: whySupport},
+	{pkg: "internal/storage/datadir", may: with(storage, "config", "internal/parse/textfile"), why: whySupport},
 	{pkg: "internal/storage/diskmonitor", may: []string{"config", "node", "internal/reserve", "internal/storage"}, why: whySupport},
 	{pkg: "internal/testing", may: storage, why: whySupport},
 	{pkg: "internal/testing/clitest", may: []string{"internal/util/cliutil"}, why: whySupport},
@@ -244,11 +245,13 @@ var layers = []layer{
 		"client", "config", "internal/daemon/admin", "internal/daemon/adopt", "internal/pinset/backup", "internal/pinset/importer", "internal/daemon", "internal/daemon/dev",
 		"internal/daemon/join", "internal/parse", "internal/storage", "internal/util", "internal/version"}},
 	{pkg: "cluster-ctl", main: true, why: "it is a client", may: []string{
-		"allocator", "client", "cluster-ctl", "internal/archive", "internal/content/filetree", "internal/parse", "internal/pinset/importer", "internal/replica/pinwait", "internal/replica/proof", "internal/util", "internal/version"}},
+		"allocator", "client", "cluster-ctl", "internal/archive", "internal/content/filetree", "internal/parse", "internal/pinset/importer", "internal/replica/pinwait", "internal/replica/proof",
+		"internal/storage/atomicfile", "internal/util", "internal/version"}},
 	{pkg: "cluster-ctl/internal/dist", may: []string{"internal/parse"}, why: "it reaches the cluster only through the client"},
 	{pkg: "cluster-ctl/internal/dirsync", why: "it reaches the cluster only through the client",
 		may: []string{"internal/content/dag", "internal/content/dagbuild", "internal/content/filetree"}},
-	{pkg: "cluster-ctl/internal/extract", why: "it only writes files"},
+	{pkg: "cluster-ctl/internal/extract", may: []string{"internal/storage/atomicfile"}, why: "it only writes files"},
+	{pkg: "cluster-ctl/internal/ignorerules", why: "it only matches paths"},
 	{pkg: "cluster-ctl/internal/logins", may: []string{"internal/parse", "internal/storage/atomicfile"}, why: "it only stores one file"},
 	{pkg: "cluster-ctl/show", may: []string{"internal/archive"}, why: "it only prints"},
 	{pkg: "cluster-ctl/source", why: "it only reads pins from other systems"},

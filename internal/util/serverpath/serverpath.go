@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // placeholder replaces a path. It needs no escaping in JSON, XML or HTML.
@@ -24,7 +25,7 @@ var (
 
 // MaySee reports whether the caller in ctx operates the cluster. Alerts show such a caller paths in any case.
 func MaySee(ctx context.Context) bool {
-	by := api.CallerOf(ctx)
+	by := caller.Of(ctx)
 	return by.May(api.ScopeAdmin) || by.May(api.ScopeMetrics)
 }
 
