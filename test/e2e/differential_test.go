@@ -97,7 +97,7 @@ func compareScript(sides []*side, s script, number int, reviewed corrections) (r
 			differences := want.differences(other.run(line))
 			if unknown := reviewed.without(s.lines[:i+1], differences); len(unknown) > 0 {
 				report += fmt.Sprintf("%s\nThe last line gives other results with %s than with %s:\n\t%s\n%s\n",
-					strings.Join(s.lines[:i+1], "\n"), other.name, release.name, strings.Join(unknown, "\n\t"), other.lastErrors())
+					strings.Join(s.lines[:i+1], "\n"), other.name, release.name, strings.Join(unknown, "\n\t"), release.lastErrors()+other.lastErrors())
 				return true
 			}
 			return slices.ContainsFunc(differences, func(d string) bool { return !strings.HasPrefix(d, "output") })
@@ -161,7 +161,7 @@ func (s *side) shell(line string) (stdout []byte, code int) {
 	return stdout, exitCode(err)
 }
 
-func (s *side) lastErrors() string { return tail(filepath.Join(s.dir, ".stderr"), 10) }
+func (s *side) lastErrors() string { return s.name + ": " + tail(filepath.Join(s.dir, ".stderr"), 10) + "\n" }
 
 // run runs one line of a script, and waits until the namespace has all the content that it can get.
 func (s *side) run(line string) outcome {
