@@ -59,10 +59,11 @@ func (p *program) debugBundle(c *cli.Context) error {
 		return usagef("--profile: %q is not a duration from 0s to 1m, such as 10s", c.String("profile"))
 	}
 	path := cmp.Or(c.String("output"), ops.BundleName(time.Now()))
+	_, absent := os.Lstat(path) // a symlink exists even if it cannot be followed
 	switch info, err := os.Stat(path); {
 	case path == "-" || err == nil && !info.Mode().IsRegular():
 		return usagef("--output: %q is not a regular file; give a file name, such as debug.zip", path)
-	case err == nil && !c.Bool("force"):
+	case absent == nil && !c.Bool("force"):
 		return usagef("%q exists; choose another name with --output, or overwrite it with --force", path)
 	}
 	req := api.BundleRequest{Profile: profile}

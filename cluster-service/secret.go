@@ -103,11 +103,7 @@ func setSecret(path string, in io.Reader) error {
 	} else if err := checkUsers(text); err != nil {
 		return err
 	}
-	privacy := atomicfile.Private // the peers may run as other users, and need the access that they have
-	if info, err := os.Stat(path); err == nil && info.Size() == 0 {
-		privacy = atomicfile.Secret
-	}
-	return atomicfile.RewriteBytes(path, privacy, []byte(text+"\n"))
+	return atomicfile.RewriteBytes(path, atomicfile.Secret, []byte(text+"\n"))
 }
 
 // checkUsers returns an error unless a peer can start with a text as its file of users.

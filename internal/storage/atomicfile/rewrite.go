@@ -166,8 +166,11 @@ func Overwrite(to, from *os.File) error {
 // Resolve follows the symlinks of path to a file that need not exist yet.
 func Resolve(path string) (string, error) {
 	const maxLinks = 40 // as on Linux
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+	switch info, err := os.Stat(path); {
+	case err == nil && !info.Mode().IsRegular():
 		return path, nil // a link such as /dev/stdout may lead to something without a name
+	case errors.Is(err, fs.ErrPermission):
+		return "", err // Linux refuses to follow another user's link in a directory such as /tmp
 	}
 	at := path
 	for range maxLinks {
