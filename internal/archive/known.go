@@ -49,14 +49,18 @@ func (a *Archive) remember() {
 func (a *Archive) checkEmptied() (hadArchive bool, _ error) {
 	var absent string
 	var records []string
+	onLocalDisk := mountPoint("/") != "" && !strings.Contains(a.target.String(), "://")
 	for _, path := range a.knownFiles() {
 		mount, err := os.ReadFile(path)
-		if hadArchive = hadArchive || err == nil; len(mount) > 0 && mountPoint(string(mount)) != string(mount) {
-			absent, records = string(mount), append(records, path)
+		switch hadArchive = hadArchive || err == nil; {
+		case len(mount) > 0 && mountPoint(string(mount)) != string(mount):
+			absent, records = fmt.Sprintf("on the disk at %s, which is not mounted; mount it", mount), append(records, path)
+		case err == nil && len(mount) == 0 && onLocalDisk: // release 0.5 recorded no mount point
+			absent, records = "and is now empty; check that its disk is mounted", append(records, path)
 		}
 	}
 	if absent != "" {
-		return true, fmt.Errorf("%s had a backup on the disk at %s, which is not mounted; mount it. To start a new backup there without it, delete the file %s",
+		return true, fmt.Errorf("%s had a backup %s. To start a new backup there, delete the file %s",
 			a.target, absent, strings.Join(records, " and the file "))
 	}
 	return hadArchive, nil

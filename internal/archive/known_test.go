@@ -65,6 +65,20 @@ func TestNoBackupStartsInPlaceOfAnUnmountedDisk(t *testing.T) {
 	check(t, err)
 }
 
+func TestRecordWithoutAMountPointStillGuardsTheDisk(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	in, err := target.Open(target.Config{Location: dir})
+	check(t, err)
+	a := open(t, in)
+	for _, path := range a.knownFiles() {
+		check(t, os.Truncate(path, 0))
+	}
+	check(t, os.Remove(filepath.Join(dir, markerName)))
+	_, err = Open(t.Context(), in, a.options)
+	wantError(t, err, "check that its disk is mounted")
+}
+
 // deleteNamedFiles follows the advice of checkEmptied.
 func deleteNamedFiles(t *testing.T, err error) {
 	_, records, _ := strings.Cut(err.Error(), "delete the file ")
