@@ -113,7 +113,9 @@ func (c *Decider) evict(ctx context.Context, name string, more uint64) error {
 		n, _ := c.deps.State.Namespace(name)
 		return n.Quota.MaxPins > 0 && n.Usage.Pins+n.Trash.Pins+more > n.Quota.MaxPins, n.Quota.MaxPending > 0 && n.Usage.Pending+more > n.Quota.MaxPending
 	}
-	if pins, pending := lacks(); !pins && !pending {
+	namespace, _ := c.deps.State.Namespace(name)
+	left, limited := namespace.BytesLeft()
+	if pins, pending := lacks(); !pins && !pending || limited && left == 0 {
 		return nil
 	}
 	replaced, err := claims.Replaced(c.deps.State)
