@@ -26,8 +26,10 @@ type directoryDenial struct {
 // directoryNote is in the reason of the rules that were added together with a directory. Its format is permanent.
 // It names the hash, so that it is the same for all versions of the CID.
 func directoryNote(dir api.Cid) string {
-	return fmt.Sprintf(" (with directory %s)", dir.Hash().B58String())
+	return directoryNotePrefix + dir.Hash().B58String() + ")"
 }
+
+const directoryNotePrefix = " (with directory "
 
 // inspectDirectory returns what else to deny for a target. That is nothing for a file.
 func (p *program) inspectDirectory(ctx context.Context, target api.DenyTarget) (d directoryDenial) {
@@ -57,7 +59,7 @@ func (p *program) addDirectoryRules(ctx context.Context, d *denial, reason strin
 	reason = strings.ToValidUTF8(reason[:min(len(reason), api.MaxDenyReason-len(notes))], "") + notes
 	var err error
 	if d.Page.Defined() {
-		if d.PageRule, err = p.denyPage(ctx, d.Page, reason); err != nil {
+		if d.PageRule, err = p.denyPage(ctx, d.Target.Cid, d.Page, reason); err != nil {
 			return fmt.Errorf("denied %s, but not its index.html: %w", d.Target.Cid, err)
 		}
 	}
@@ -75,10 +77,19 @@ func (p *program) addDirectoryRules(ctx context.Context, d *denial, reason strin
 	return nil
 }
 
-// denyPage leaves an existing rule as it is, because another report may need it. It returns nil for an empty page.
-func (p *program) denyPage(ctx context.Context, page api.Cid, reason string) (*api.DenyRule, error) {
-	if found, err := p.cluster.Claimants(ctx, page); err != nil || found.Rule != nil {
-		return found.Rule, err
+// denyPage keeps an existing rule, because another report may need it. One that came with another directory loses
+// its notes, so that it goes with neither. It returns nil for an empty page.
+func (p *program) denyPage(ctx context.Context, dir, page api.Cid, reason string) (*api.DenyRule, error) {
+	found, err := p.cluster.Claimants(ctx, page)
+	if err != nil {
+		return nil, err
+	}
+	if found.Rule != nil {
+		earlier, _, hasNote := strings.Cut(found.Rule.Reason, directoryNotePrefix)
+		if !hasNote || strings.Contains(found.Rule.Reason, directoryNote(dir)) {
+			return found.Rule, nil
+		}
+		reason = earlier
 	}
 	rule, err := p.cluster.Deny(ctx, page, reason)
 	if api.CodeOf(err) == api.CodeInvalid {

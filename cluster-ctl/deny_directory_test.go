@@ -65,3 +65,14 @@ func TestDenyOfADirectoryLeavesTheRuleOfItsPage(t *testing.T) {
 		}
 	}
 }
+
+func TestPageOfTwoDeniedDirectoriesOutlastsEither(t *testing.T) {
+	peer, dir, page := shopPeer()
+	other := sumOf([]byte("other"))
+	peer.paths["/ipns/shop.example/pay"], peer.paths["/ipfs/"+other.String()+"/index.html"] = other, page
+	peer.run(t, "deny add --reason phishing", "shop.example/signin/")
+	peer.run(t, "deny add --reason fraud", "shop.example/pay/")
+	if code, out := peer.run(t, "deny rm", dir.String()); code != exitOK || peer.rules[dir] != nil || peer.rules[page] == nil {
+		t.Errorf("exit code %d, rules %v: %s", code, peer.rules, out)
+	}
+}
