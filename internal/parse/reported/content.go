@@ -11,6 +11,8 @@ import (
 var (
 	detour = regexp.MustCompile(`/[^/?#.][^/?#]*/\.\./([^/?#.])`) // a segment that the next one undoes, before a name
 	webURL = regexp.MustCompile(`(?i)h(tt|xx)ps?\[?(:|%3A)`)
+
+	cidWord = regexp.MustCompile(`\b(Qm|baf)[0-9A-Za-z]{44,}\b`)
 )
 
 // Readings returns the CIDs or paths that a pasted link can mean, in forms that api.ParsePath accepts. The first
@@ -41,13 +43,31 @@ func Readings(text string) (readings []string, _ error) {
 			}
 		}
 	}
+	found := len(readings)
+	readings = slices.DeleteFunc(readings, func(reading string) bool { return reading != text && dropsCid(text, reading) })
 	switch {
 	case len(readings) > 0:
 		return readings, nil
+	case found > 0:
+		return nil, api.Errorf(api.CodeInvalid, "the link has another CID in its label, query or fragment; give only the CID or path that you mean")
 	case webURL.MatchString(text): // not quoted: it may have a password or a token
 		return nil, api.Errorf(api.CodeInvalid, "not a gateway URL with a complete CID or name; expected https://HOST/ipfs/CID or https://CID.ipfs.HOST")
 	}
 	return nil, invalid
+}
+
+// dropsCid reports whether text has a CID whose content reading does not name.
+func dropsCid(text, reading string) bool {
+	hashes := func(in string) (all []string) {
+		for _, word := range cidWord.FindAllString(in, -1) {
+			if id, err := api.DecodeCid(word); err == nil {
+				all = append(all, string(id.Hash()))
+			}
+		}
+		return all
+	}
+	kept := hashes(reading)
+	return len(kept) > 0 && slices.ContainsFunc(hashes(text), func(hash string) bool { return !slices.Contains(kept, hash) })
 }
 
 // Literal returns the first of the Readings, for callers that cannot try several.

@@ -22,6 +22,9 @@ func TestReadings(t *testing.T) {
 		"https://KEY.ipns.gw.example/a?b":       "/ipns/KEY/a",
 
 		"": "", "report.pdf": "", "https://shop.example/a": "", "https://gw.example/ipfs/CID/a/..": "", "<CID/a/..>": "",
+		"https://gw.example/ipfs/CID/?cid=bafkreigaknpexyvxt76zgkitavbwx6ejgfheup5oybpm77f3pxzrvwpfdi": "",
+		"[bafkreigaknpexyvxt76zgkitavbwx6ejgfheup5oybpm77f3pxzrvwpfdi](https://gw.example/ipfs/CID)":   "",
+		"[CID](https://gw.example/ipfs/CID)":                        "/ipfs/CID",
 		"https://a.example/download/a?key=" + api.TokenPrefix + "1": "",
 	} {
 		got, err := Readings(expand(text))
