@@ -9,8 +9,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 )
 
-// chooseNamespaces takes the namespaces that were removed, and stay so, out of the import.
-func (i *Importer) chooseNamespaces() {
+// chooseNamespaces takes the namespaces that were removed, and stay so, out of the import. It fails for one that may
+// have been: to skip it could lose a customer that is being migrated, and to import it could bring back a removed one.
+func (i *Importer) chooseNamespaces() error {
+	var inDoubt []string
 	for _, saved := range i.tenants.Namespaces {
 		change := Change{Kind: namespaceKind, Namespace: saved.Name, Detail: i.present.withdrawal(namespaceKey(saved.Name)), Outcome: Kept}
 		if i.present.olderPeer { // otherwise a restore into a new cluster would skip every customer
@@ -22,10 +24,17 @@ func (i *Importer) chooseNamespaces() {
 			change.Outcome = Reverted
 			i.changes = append(i.changes, change)
 		case i.decide(change):
-			i.scope.omit(saved.Name)
+			if i.scope.omit(saved.Name); change.Detail == mayBeRemoved && !i.KeepChanges {
+				inDoubt = append(inDoubt, change.subject())
+			}
 		}
 	}
+	if len(inDoubt) > 0 {
+		return fmt.Errorf("nothing was changed: the cluster lacks %s, and its audit log does not reach back to a removal; "+
+			"add --revert namespace to import it, or --keep-changes to leave it out", listNames(inDoubt))
+	}
 	i.tenants = i.scope.tenants(i.tenants)
+	return nil
 }
 
 // chooseSettings reports whether a namespace gets its saved settings. Those that restrict it, or that remove a

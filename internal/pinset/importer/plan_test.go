@@ -73,22 +73,30 @@ func (c *liveCluster) Import(_ context.Context, lines *Lines) (ImportResult, err
 	return ImportResult{}, nil
 }
 
+func exportOf(t *testing.T, saved []backup.Record) []byte {
+	var file bytes.Buffer
+	w := backup.NewWriter(&file)
+	for _, record := range saved {
+		if err := w.WriteRecord(record); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := w.End(); err != nil {
+		t.Fatal(err)
+	}
+	return file.Bytes()
+}
+
 // outcomeOf imports an export of saved, and returns what the cluster is sent.
 func (c liveCluster) outcomeOf(t *testing.T, saved []backup.Record, options Options) string {
-	var file bytes.Buffer
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	w := backup.NewWriter(&file)
-	for _, record := range saved {
-		must(w.WriteRecord(record))
-	}
-	must(w.End())
 	options.Log, options.Rules.Memory = cmp.Or(options.Log, io.Discard), backup.NewMemory()
-	i := New(bytes.NewReader(file.Bytes()), options)
+	i := New(bytes.NewReader(exportOf(t, saved)), options)
 	must(i.Check())
 	must(i.Plan(t.Context(), &c))
 	must(i.Apply(t.Context()))
@@ -168,6 +176,19 @@ func TestChangesSinceTheExport(t *testing.T) {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
 		})
+	}
+}
+
+func TestNamespaceInDoubtNeedsAChoice(t *testing.T) {
+	saved := []backup.Record{acme(5), claimIn("", nil)}
+	for want, choices := range map[string]Choices{"": {KeepChanges: true}, "namespace pin": {Revert: []string{namespaceKind}}} {
+		if got := (liveCluster{}).outcomeOf(t, saved, Options{Choices: choices}); got != want {
+			t.Errorf("%+v: got %q, want %q", choices, got, want)
+		}
+	}
+	i := New(bytes.NewReader(exportOf(t, saved)), Options{Log: io.Discard})
+	if err := cmp.Or(i.Check(), i.Plan(t.Context(), &liveCluster{})); err == nil || !strings.Contains(err.Error(), "--revert namespace") {
+		t.Errorf("without a choice: %v", err)
 	}
 }
 

@@ -31,7 +31,9 @@ func (i *Importer) planTenants(ctx context.Context) (current TenantsResult, err 
 	if i.present.olderPeer && i.Snapshot {
 		fmt.Fprintln(i.Log, "warning: the peer runs an earlier release, which does not tell what was withdrawn, and restores names as with --take-over")
 	}
-	i.chooseNamespaces()
+	if err := i.chooseNamespaces(); err != nil {
+		return current, err
+	}
 	if err := i.findOtherPins(ctx); err != nil {
 		return current, err
 	}
