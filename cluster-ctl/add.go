@@ -41,6 +41,7 @@ func addCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
+			p.warnOfUnusedAddFlags(c)
 			a := &addRun{program: p, coded: c.String("erasure") != "", quiet: c.Bool("quiet"), quieter: c.Bool("quieter"), array: c.Bool("no-stream"), resume: c.Bool("resume"),
 				files: filetree.Form{Paths: c.Args().Slice(), Recursive: c.Bool("recursive"), Stdin: p.in,
 					Follow: c.Bool("dereference-args") || params.Format == "car", Options: filetree.Options{Hidden: c.Bool("hidden"), Settle: addSettle, Writers: &filetree.Writers{}}}}

@@ -29,6 +29,7 @@ func pinAddCommand(p *program) *cli.Command {
 			if c.IsSet("from") {
 				return p.pinFrom(c)
 			}
+			p.warnOfUnusedListFlags(c)
 			if _, err := pathArg(c); err != nil {
 				return err
 			}

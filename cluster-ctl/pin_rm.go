@@ -40,6 +40,7 @@ func pinRmCommand(p *program) *cli.Command {
 			if c.IsSet("from") {
 				return p.unpinFrom(c)
 			}
+			p.warnOfUnusedListFlags(c)
 			path, err := p.unpinArg(c)
 			if err != nil {
 				return err
