@@ -161,7 +161,9 @@ func (s *side) shell(line string) (stdout []byte, code int) {
 	return stdout, exitCode(err)
 }
 
-func (s *side) lastErrors() string { return s.name + ": " + tail(filepath.Join(s.dir, ".stderr"), 10) + "\n" }
+func (s *side) lastErrors() string {
+	return s.name + ": " + tail(filepath.Join(s.dir, ".stderr"), 10) + "\n"
+}
 
 // run runs one line of a script, and waits until the namespace has all the content that it can get.
 func (s *side) run(line string) outcome {
