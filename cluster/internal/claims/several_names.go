@@ -41,7 +41,7 @@ func Ambiguous(own []api.Claim) bool {
 
 // AmbiguousWarning is the warning for an unpin that has removed nothing, because the claims are Ambiguous.
 func AmbiguousWarning(own []api.Claim) string {
-	return KeptWarning(own) + "; remove each name with 'cluster-ctl pin rm --name NAME', or all with 'cluster-ctl pin rm --force CID' " +
+	return KeptWarning(own) + "; remove each name with 'cluster-ctl pin rm --name NAME' of release 0.5 or later, or all with 'cluster-ctl pin rm --force CID' " +
 		"(name=NAME or force=true in DELETE /pins/CID)"
 }
 
