@@ -12,7 +12,8 @@ var peerMapUsers = []string{
 	// Collecting statuses, and narrowing them to a namespace.
 	"cluster/asking/claim_status.go", "cluster/asking/merge.go", "cluster/asking/scrub_recover.go", "cluster/asking/shards.go",
 	"cluster/asking/search_claims.go", "cluster/asking/status.go", "cluster/asking/statusall.go", "cluster/asking/views.go",
-	"cluster/asking/watcher.go", "cluster/peers/unproven.go", "internal/http/tenancy/explain.go", "internal/replica/watch",
+	"cluster/asking/watcher.go", "cluster/peers/unproven.go", "internal/http/tenancy/denied.go", "internal/http/tenancy/explain.go",
+	"internal/replica/watch",
 	// Presentation.
 	"client/methods.go", "cluster-ctl/show", "internal/http/dashboard/pin.go", "restapi/encode.go", "restapi/respond.go",
 	// The field of the same name in GC results.
