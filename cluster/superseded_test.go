@@ -28,7 +28,9 @@ func TestSupersededRequestsGo(t *testing.T) {
 					}
 				}
 				time.Sleep(time.Second)
-				w.wantPinned(1, 10)
+				if usage := w.usage("a"); w.claim("a", 1).Pending || usage.Pending > 4 {
+					t.Errorf("the usage is %+v, and the stored version %+v", usage, w.claim("a", 1))
+				}
 				w.provide(11, 200)
 				wantCode(t, "stored content", w.replaceRequest(10, 11), "")
 				time.Sleep(time.Minute)
@@ -66,5 +68,19 @@ func TestVersionsThatWaitForCopiesAreFree(t *testing.T) {
 		if first := w.claim("a", 1); first.ReplacedBy.Defined() || w.usage("a").Bytes != 350 {
 			t.Errorf("without its successor, the first version is %+v, and the usage %+v", first, w.usage("a"))
 		}
+	})
+}
+
+// INV-REPLACE: a request that is replaced before its holders have begun may have content that they will find.
+func TestSupersededRequestGoesAtOnceOnlyIfItFailed(t *testing.T) {
+	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+		w.write("a", api.PinRequest{Cid: testCid(1), Claim: requestKey})
+		queued, failed := api.PinInfoShort{Status: api.StatusPinQueued}, api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonNoProviders}
+		w.holdersSay(queued, queued)
+		wantCode(t, "first replacement", w.replaceRequest(1, 2), "")
+		w.wantPinned(1, 2)
+		w.holdersSay(failed, failed)
+		wantCode(t, "second replacement", w.replaceRequest(2, 3), "")
+		w.wantPinned(1, 3)
 	})
 }

@@ -107,7 +107,7 @@ func (c *Decider) logNoRoom(ctx context.Context, err error) {
 }
 
 // evict removes superseded claims until max-pins and max-pending have room for more: requests that never got their
-// content, and then the earlier targets of names that expire first. It removes none if that could not suffice.
+// content, and then the earlier targets of names that expire first. It removes no target if that could not suffice.
 func (c *Decider) evict(ctx context.Context, name string, more uint64) error {
 	lacks := func() (pins, pending bool) {
 		n, _ := c.deps.State.Namespace(name)
@@ -127,9 +127,9 @@ func (c *Decider) evict(ctx context.Context, name string, more uint64) error {
 		return err
 	}
 	slices.Reverse(targets)
-	candidates := append(slices.DeleteFunc(replaced[name], func(claim api.Claim) bool { return !isSupersededRequest(claim) }), targets...)
-	if n, _ := c.deps.State.Namespace(name); n.Quota.MaxPins > 0 && n.Usage.Pins > n.Quota.MaxPins+uint64(len(candidates)) {
-		return nil
+	candidates := slices.DeleteFunc(replaced[name], func(claim api.Claim) bool { return !isSupersededRequest(claim) })
+	if limit := namespace.Quota.MaxPins; limit == 0 || namespace.Usage.Pins <= limit+uint64(len(candidates)+len(targets)) {
+		candidates = append(candidates, targets...)
 	}
 	for _, claim := range candidates {
 		switch pins, pending := lacks(); {
@@ -152,14 +152,16 @@ func isSupersededRequest(claim api.Claim) bool {
 }
 
 // dropUnfetched removes a superseded request if the cluster is known never to have had its content, so that no copy
-// is lost (INV-REPLACE). One with some blocks, which its successor may share, goes only if partial is set.
-func (c *Decider) dropUnfetched(ctx context.Context, claim api.Claim, partial bool) error {
+// is lost (INV-REPLACE). One that may yet be fetched, or has some blocks that its successor may share, goes only if
+// its place is needed.
+func (c *Decider) dropUnfetched(ctx context.Context, claim api.Claim, needed bool) error {
 	pin, exists, err := c.deps.State.Get(claim.ID.Cid.Cid)
 	if err != nil || !exists {
 		return err
 	}
 	reports := copies.Of(pin, c.holderStatuses(ctx, pin))
-	if _, stored := measured(claim, func() copies.Summary { return reports }); stored || reports.Bytes > 0 && !partial {
+	hopeless := reports.Bytes == 0 && reports.Failed == reports.Total()
+	if _, stored := measured(claim, func() copies.Summary { return reports }); stored || !hopeless && !needed {
 		return nil
 	}
 	if err := c.releasePredecessors(ctx, claim); err != nil {
