@@ -17,6 +17,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 )
 
 // oneCID sends requests about one CID to all APIs of a peer.
@@ -82,6 +83,7 @@ var resetWarning = regexp.MustCompile(`Pinning \S+ again reset .*? in cluster-ct
 func (o *oneCID) outcome(line string) (text string, warned bool) {
 	answer := o.send(line)
 	pin, err := o.peer.rest.Allocation(o.peer.t.Context(), o.cid)
+	pin.Metadata = filename.Without(pin.Metadata) // the releases do not record it for these APIs
 	return fmt.Sprintf("%d %s; %s", answer.status, api.CodeOf(err), pin.Query().Encode()), answer.warned
 }
 
