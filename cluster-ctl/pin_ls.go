@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -63,11 +64,12 @@ func (p *program) listPins(c *cli.Context) error {
 	if err != nil {
 		return p.explainAbsence(c, cid.String(), err)
 	}
-	if p.Width() == 0 {
-		return show.OnePin(&p.Screen, pin, all)
+	if err := show.OnePin(&p.Screen, pin, all); err != nil || p.Width() == 0 {
+		return err
 	}
 	status, _ := p.cluster.Status(c.Context, cid, false) // without it, the copies are shown as unknown
-	return show.CountedPin(&p.Screen, copies.Of(pin, status))
+	_, err = fmt.Fprintf(p.Out, "\nComplete copies: %s\n", completeCopies(copies.Of(pin, status)))
+	return err
 }
 
 // listMatchingPins prints the pins that filter and --filter select, in the given order if it is not nil.
@@ -102,7 +104,7 @@ func (p *program) listMatchingPins(c *cli.Context, filter api.PinFilter, order p
 		return show.List(&p.Screen, pins, show.PinListing(namespaces))
 	}
 	showUnknown := func(error) error { return c.Context.Err() }
-	return show.List(&p.Screen, withCopies(c.Context, p.cluster, pins, showUnknown), show.PinTable(namespaces))
+	return show.List(&p.Screen, withCopies(c.Context, p.cluster, pins, showUnknown), pinTable(namespaces))
 }
 
 func pinExplainCommand(p *program) *cli.Command {

@@ -124,8 +124,8 @@ func TestCommandsWithoutATableRefuseCSVBeforeAnyRequest(t *testing.T) {
 
 func TestPinLsShowsCompleteCopies(t *testing.T) {
 	run := onTerminal(t)
-	for _, args := range [][]string{{"--name", "broken"}, {rawCid(t, "broken").String()}} {
-		if _, out := run(append([]string{"pin", "ls"}, args...)...); !strings.Contains(out, " 1 of 2") {
+	for want, args := range map[string][]string{" 1 of 2": {"--name", "broken"}, "Complete copies: 1\n": {rawCid(t, "broken").String()}} {
+		if _, out := run(append([]string{"pin", "ls"}, args...)...); !strings.Contains(out, want) {
 			t.Errorf("one of two holders has failed:\n%s", out)
 		}
 	}

@@ -14,42 +14,25 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 const noPins = "no pins found"
 
-// PinListing describes a list of pins for a pipe or a file. With namespaces, the text has the namespace of each.
+// PinListing describes a list of pins. With namespaces, the text has the namespace of each.
 func PinListing(namespaces bool) Listing[api.Pin] {
-	l := Listing[api.Pin]{Text: Pin, Empty: noPins, Fields: pinFields()}
-	if namespaces {
-		l.Text = PinWithNamespace
-	}
-	return l
-}
-
-// PinTable is PinListing for a terminal, which also shows the copies.
-func PinTable(namespaces bool) Listing[copies.Summary] {
-	l := Listing[copies.Summary]{Empty: noPins, Columns: []Column[copies.Summary]{
-		{Name: "NAME", Fit: Wrapped, Cell: func(s copies.Summary) string { return Name(s.Pin.Name) }},
-		{Name: "CID", Fit: OwnLine, Cell: func(s copies.Summary) string { return s.Pin.Cid.String() }},
-		{Name: "COPIES", Cell: completeCopies},
-		{Name: "ADDED (UTC)", Cell: func(s copies.Summary) string { return minute(s.Pin.Timestamp) }},
-		{Name: "OPTIONS", Fit: Wrapped, Cell: func(s copies.Summary) string { return pinOptions(s.Pin) }},
+	l := Listing[api.Pin]{Text: Pin, Empty: noPins, Fields: pinFields(), Columns: []Column[api.Pin]{
+		{Name: "NAME", Fit: Wrapped, Cell: func(p api.Pin) string { return Name(p.Name) }},
+		{Name: "CID", Fit: OwnLine, Cell: func(p api.Pin) string { return p.Cid.String() }},
+		{Name: "WANTED", Cell: replicaRange},
+		{Name: "ADDED (UTC)", Cell: func(p api.Pin) string { return minute(p.Timestamp) }},
+		{Name: "OPTIONS", Fit: Wrapped, Cell: pinOptions},
 	}}
 	if namespaces {
-		l.Columns = slices.Insert(l.Columns, 1, Column[copies.Summary]{Name: "NAMESPACE", Fit: Wrapped,
-			Cell: func(s copies.Summary) string { return namespaceName(s.Pin.Namespace) }})
+		l.Text = PinWithNamespace
+		l.Columns = slices.Insert(l.Columns, 1, Column[api.Pin]{Name: "NAMESPACE", Fit: Wrapped,
+			Cell: func(p api.Pin) string { return namespaceName(p.Namespace) }})
 	}
 	return l
-}
-
-// completeCopies says how many of the wanted copies are complete, with ? if the status does not have the pin.
-func completeCopies(s copies.Summary) string {
-	if s.Total() == s.Releasing && s.Info().Created.IsZero() {
-		return "? of " + replicaRange(s.Pin)
-	}
-	return fmt.Sprintf("%d of %s", s.Complete, replicaRange(s.Pin))
 }
 
 func replicaRange(p api.Pin) string {
@@ -114,15 +97,7 @@ func OnePin(s *Screen, pin api.Pin, namespaces bool) error {
 	if s.Width() == 0 {
 		return List(s, Values(pin), PinListing(namespaces))
 	}
-	return writePinProperties(s, pin, pinProperties(pin))
-}
-
-// CountedPin is OnePin for a terminal, with the complete copies.
-func CountedPin(s *Screen, have copies.Summary) error {
-	return writePinProperties(s, have.Pin, propertiesWith(have.Pin, completeCopies(have)))
-}
-
-func writePinProperties(s *Screen, pin api.Pin, properties []property) error {
+	properties := pinProperties(pin)
 	for i, id := range pin.Allocations {
 		properties = append(properties, property{firstOnly(i, "Allocated"), id.String()})
 	}
@@ -139,11 +114,9 @@ func firstOnly(i int, name string) string {
 }
 
 // pinProperties returns the properties of a pin but its holders.
-func pinProperties(p api.Pin) []property { return propertiesWith(p, replicaRange(p)+" wanted") }
-
-func propertiesWith(p api.Pin, copiesText string) []property {
+func pinProperties(p api.Pin) []property {
 	properties := []property{{"CID", p.Cid.String()}, {"Name", Name(p.Name)}, {"Namespace", Name(p.Namespace)},
-		{"Copies", copiesText}, {"Added", Timestamp(p.Timestamp)}, {"Options", pinOptions(p)}}
+		{"Copies", replicaRange(p) + " wanted"}, {"Added", Timestamp(p.Timestamp)}, {"Options", pinOptions(p)}}
 	for i, key := range slices.Sorted(maps.Keys(p.Metadata)) {
 		properties = append(properties, property{firstOnly(i, "Metadata"), Name(key + "=" + p.Metadata[key])})
 	}
