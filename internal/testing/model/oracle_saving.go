@@ -145,8 +145,8 @@ func (r *run) exposeEvents(customer Step) (withdraw func()) {
 	}
 }
 
-// restoreWithdrawn restores a customer who has withdrawn a site or a webhook. Only the kind s.Name is chosen
-// to come back. The customer and the target exist only during the step.
+// restoreWithdrawn restores a customer who has withdrawn a site or a webhook. Nothing comes back without a choice,
+// and then only the kind s.Name. The customer and the target exist only during the step.
 func (r *run) restoreWithdrawn(s Step) {
 	customer, to := Step{Namespace: "leaver", Name: "site"}, target.Directory(vfs.NewMem(), fmt.Sprint("/", s.Seed))
 	r.createNamespace(customer.Namespace)
@@ -169,9 +169,8 @@ func (r *run) restoreWithdrawn(s Step) {
 		o.Into = customer.Namespace
 		return func(ctx context.Context) error { return ignore(r.sendSnapshot(ctx, to, snapshot, o)) }
 	}
-	if attempt(restoring(restore.Options{})) == nil {
-		r.fail(Permitted, claimID{}, "a restore of what was withdrawn needs no choice")
-	}
+	r.insist(restoring(restore.Options{}))
+	r.compareSettings(before, r.settingsOf(customer.Namespace), nil)
 	r.insist(restoring(choosing([]string{s.Name})))
 	after := slices.Compact(r.settingsOf(customer.Namespace))
 	if r.compareSettings(before, after, []string{s.Name}); len(after) != len(before)+1 {
