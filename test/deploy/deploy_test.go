@@ -21,6 +21,7 @@ import (
 	kubernetes "sigs.k8s.io/yaml"
 
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 const root = "../.."
@@ -255,7 +256,7 @@ func TestImageHasTmp(t *testing.T) {
 func TestSystemdUnit(t *testing.T) {
 	analyze, err := exec.LookPath("systemd-analyze")
 	if err != nil {
-		t.Skip("systemd-analyze is not here")
+		fixture.Missing(t, "%v", err)
 	}
 	unit, err := os.ReadFile(filepath.Join(root, "deploy/systemd/holdfast.service"))
 	if err != nil {

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"regexp"
 	"testing"
+
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 // TestAlertRulesFire requires a case in alerts_test.yml for every rule, and runs the cases.
@@ -24,9 +26,7 @@ func TestAlertRulesFire(t *testing.T) {
 			t.Errorf("no test in which %s fires", rule[1])
 		}
 	}
-	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skip("promtool is not installed; it is part of Prometheus")
-	}
+	fixture.Need(t, "promtool")
 	if out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", dir+"alerts_test.yml").CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}

@@ -251,10 +251,12 @@ func addVariedFiles(t *testing.T, p *testPeer, fill func(content []byte)) map[st
 		if i == 2 {
 			params.ExpireAt = time.Now().AddDate(100, 0, 0) // stored pins must not expire
 		}
-		id, err := p.addBytes(t.Context(), content, params)
-		if err != nil {
-			t.Fatal(err)
-		}
+		var id api.Cid
+		// The first release refuses adds until it has measured its node's free space again.
+		eventually(t, startTime, "an add", func(ctx context.Context) (err error) {
+			id, err = p.addBytes(ctx, content, params)
+			return err
+		})
 		files[id.String()] = fmt.Sprintf("%x", sha256.Sum256(content))
 	}
 	return files

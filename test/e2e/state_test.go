@@ -146,7 +146,8 @@ func TestBackupAndRestore(t *testing.T) {
 	importing := make(chan error, 1)
 	go func() {
 		out, err := follower.service("state", "import", file)
-		if err != nil && !strings.Contains(out, "run it again to continue") && !strings.Contains(out, "no peer is running") {
+		if err != nil && !strings.Contains(out, "run it again to continue") && !strings.Contains(out, "no peer is running") &&
+			!strings.Contains(out, "nothing was changed: not ready") { // it began while the peer was starting again
 			err = fmt.Errorf("%w: %s", err, out)
 		} else {
 			err = nil // it may have waited for the peer to come back

@@ -21,6 +21,15 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
+// missing is fixture.Missing, which only the packages below test can import.
+func missing(t *testing.T, prerequisite string) {
+	t.Helper()
+	if os.Getenv("CI") == "true" {
+		t.Fatal("missing prerequisite:", prerequisite)
+	}
+	t.Skip("NOT TESTED: it needs", prerequisite)
+}
+
 func expect(t *testing.T, path, content string, mode fs.FileMode) {
 	t.Helper()
 	data, readErr := os.ReadFile(path)
@@ -65,7 +74,7 @@ func TestRewriteKeepsTheAccessControlList(t *testing.T) {
 	acl := []byte("\x02\x00\x00\x00" + "\x01\x00\x06\x00" + none + "\x02\x00\x04\x00\xd2\x04\x00\x00" +
 		"\x04\x00\x00\x00" + none + "\x10\x00\x04\x00" + none + "\x20\x00\x00\x00" + none)
 	if must(t, os.WriteFile(path, nil, 0o600)); unix.Setxattr(path, aclAttribute, acl, 0) != nil {
-		t.Skip("NOT TESTED: the file system has no access control lists")
+		missing(t, "a file system with access control lists")
 	}
 	must(t, RewriteBytes(path, Private, []byte("new")))
 	got := make([]byte, len(acl))
@@ -76,7 +85,7 @@ func TestRewriteKeepsTheAccessControlList(t *testing.T) {
 
 func TestRewriteOfAnotherUsersFile(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("NOT TESTED: it needs root")
+		missing(t, "root")
 	}
 	for _, test := range []struct{ dir, before, after fs.FileMode }{{0o777, 0o666, 0o666}, {0o755, 0o666, 0o666}, {0o777, 0o640, 0o600}} {
 		dir := t.TempDir()
