@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // ClusterInfo describes the cluster that a peer belongs to.
@@ -114,7 +115,7 @@ func LoadClusterInfo(dir string) (ClusterInfo, error) {
 	return info, nil
 }
 
-// Save writes cluster.json, readable only by its owner.
+// Save writes cluster.json. A new one is readable only by its owner.
 func (c ClusterInfo) Save(dir string) error {
 	stored := clusterJSON{ID: c.ID, Secret: hex.EncodeToString(c.Secret), Founder: c.Founder, Founded: c.Founded, Removed: c.Removed,
 		ScaledDown: c.ScaledDown, Recovered: c.Recovered, Settings: c.Settings}
@@ -128,7 +129,14 @@ func (c ClusterInfo) Save(dir string) error {
 	if stored.Sum, err = stored.sum(); err != nil {
 		return fmt.Errorf("encode %s: %w", clusterFile, err)
 	}
-	return WriteJSON(filepath.Join(dir, clusterFile), stored)
+	data, err := json.MarshalIndent(stored, "", "  ")
+	if err == nil { // operators link it to where they keep secrets
+		err = atomicfile.RewriteBytes(filepath.Join(dir, clusterFile), atomicfile.Secret, append(data, '\n'))
+	}
+	if err != nil {
+		return fmt.Errorf("write %s: %w", filepath.Join(dir, clusterFile), err)
+	}
+	return nil
 }
 
 // Seed is a member as stored in cluster.json or a join token.
