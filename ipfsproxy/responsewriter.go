@@ -166,7 +166,7 @@ func (o *responseWriter) end() {
 	if failed != "" && strings.HasPrefix(o.Header().Get("Content-Type"), "application/json") && o.Header().Get("X-Chunked-Output") != "" {
 		// Append the error as a last output: Kubo's clients recognize it, and other clients fail to decode it.
 		if !serverpath.MaySee(o.r.Context()) { // the listener sees no error status here
-			failed = serverpath.Hide(failed)
+			failed = serverpath.Filter{}.Hide(failed)
 		}
 		_ = json.NewEncoder(o.ResponseWriter).Encode(errorBody{Message: failed, Code: codeNormal, Type: "error"})
 	}

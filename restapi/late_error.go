@@ -12,7 +12,7 @@ import (
 func (a *responder) lateError(w http.ResponseWriter, r *http.Request, e *api.Error) *api.Error {
 	a.logFault(w, r, e)
 	hidden := serverpath.HideFrom(r.Context(), e)
-	if hidden != e {
+	if hidden != e && serverpath.HasPath(e.Message) {
 		a.log.Warn("a client was sent an error without its paths", "request_id", w.Header().Get(headerRequestID), "error", e.Message)
 	}
 	return hidden

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/serverpath"
 	"github.com/holdfast-ipfs/holdfast/internal/version/oldtext"
 )
 
@@ -17,12 +18,13 @@ type restriction struct {
 	byQuota bool        // limit comes from a quota, not from max-size
 	mode    api.PinMode // the deepest mode of the claims
 	shallow bool        // the shared pin is deeper than that
+	tenant  bool        // the claims are a customer's
 	pending []string    // the recursive claims by Claim.Ref, unless one of them is charged
 }
 
 // restrictionOf combines the limits of claims, sorted oldest first. placed is the mode of the shared pin.
 func restrictionOf(claims []api.Claim, placed api.PinMode) restriction {
-	r := restriction{since: claims[0].Created, mode: api.ModeDirect}
+	r := restriction{since: claims[0].Created, mode: api.ModeDirect, tenant: claims[0].Namespace != api.DefaultNamespace}
 	for _, claim := range claims {
 		if !r.mode.Covers(claim.Options.Mode) {
 			r.mode = claim.Options.Mode
@@ -90,6 +92,9 @@ func (r restriction) apply(short api.PinInfoShort) api.PinInfoShort {
 		}
 	case short.Status == api.StatusPinned && short.Shared && len(r.pending) > 0:
 		short.Status = api.StatusPinning // the holder may know of a lower limit, and would then drop it
+	}
+	if r.tenant {
+		short.Error = serverpath.Filter{}.Hide(short.Error)
 	}
 	return short
 }

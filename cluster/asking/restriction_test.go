@@ -60,3 +60,13 @@ func TestRestriction(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusOfACustomerHasNoRemedyOfAnOperator(t *testing.T) {
+	full := api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace, Error: "no space; unpin something, or raise ipfs.storage_max"}
+	for namespace, want := range map[string]string{api.DefaultNamespace: full.Error, "acme": "no space; unpin something, or contact the operator"} {
+		claims := []api.Claim{{Namespace: namespace, Options: api.PinOptions{Mode: api.ModeRecursive}}}
+		if got := restrictionOf(claims, api.ModeRecursive).apply(full).Error; got != want {
+			t.Errorf("%s: got %q, want %q", namespace, got, want)
+		}
+	}
+}

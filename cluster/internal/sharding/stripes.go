@@ -37,8 +37,8 @@ func CheckMembers(code api.Erasure, peers int) error {
 func CheckStripe(code api.Erasure, decision allocator.Decision, err error) error {
 	switch {
 	case errors.Is(err, api.ErrNotEnoughPeers):
-		return api.Errorf(api.CodeNotEnoughPeers, "erasure code %s needs %d usable peers, but too many are down, draining, full or excluded by tags "+
-			"('cluster-ctl peers ls' shows which); start or add peers, or choose a code with fewer shards", code, code.Width())
+		return api.Errorf(api.CodeNotEnoughPeers, "erasure code %s needs %d usable peers, but too many are down, draining, full or excluded by tags"+
+			"; start or add peers ('cluster-ctl peers ls' lists them), or choose a code with fewer shards", code, code.Width())
 	case err == nil && len(decision.Unmet) > 0:
 		return CheckStripe(code, decision, api.ErrNotEnoughPeers)
 	}

@@ -23,6 +23,6 @@ func (w *worker) pauseIfSuspended() bool {
 	w.nextCheck = time.Time{} // due once it is resumed
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.health.LastError, w.health.FailingSince = errorText(err), w.deps.now()
+	w.health.LastError, w.health.FailingSince = errorText(w.namespace, err), w.deps.now()
 	return true
 }

@@ -226,7 +226,7 @@ func (w *worker) report(ctx context.Context, failure error, checked bool) {
 		health.LastCheck = now
 	}
 	if failure != nil {
-		health.FailingSince, health.LastError = cmp.Or(before.FailingSince, now), errorText(failure)
+		health.FailingSince, health.LastError = cmp.Or(before.FailingSince, now), errorText(w.namespace, failure)
 		if before.LastError == "" {
 			w.deps.Logger.Warn("a follow is failing; its versions stay pinned", "namespace", w.namespace, "name", w.name, "err", failure)
 		}
@@ -264,9 +264,12 @@ func (w *worker) keepRecords(ctx context.Context) {
 }
 
 // errorText shortens a long error in the middle, because it starts with the cause and ends with the remedy.
-func errorText(err error) string {
+func errorText(namespace string, err error) string {
 	const gap = " ... "
 	text, half := serverpath.Hide(err.Error()), (maxErrorBytes-len(gap))/2
+	if namespace != api.DefaultNamespace {
+		text = serverpath.Filter{}.Hide(text)
+	}
 	if len(text) > maxErrorBytes {
 		text = text[:half] + gap + text[len(text)-half:]
 	}

@@ -10,6 +10,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/serverpath"
 )
 
+// maxLogged bounds the bytes of a message in the log, because it may repeat the request.
+const maxLogged = 4096
+
 // pathHider is a ResponseWriter that removes the server's paths from an error response, from warnings and from the
 // error trailer, and logs what it has changed. A handler must write each message with one call.
 type pathHider struct {
@@ -29,20 +32,22 @@ func serveWithoutPaths(next http.Handler, logger *slog.Logger, w http.ResponseWr
 	hider.sendHeader()
 }
 
-func (w *pathHider) hide(message string) string {
+func (w *pathHider) hide(message string, quotesInput bool) string {
 	request, _ := url.QueryUnescape(w.request.URL.RawQuery) // if it is invalid, its paths are hidden too
-	filter := serverpath.Filter{Request: w.request.URL.Path + "?" + request, KeepQuoted: w.isError && w.status < http.StatusInternalServerError}
+	filter := serverpath.Filter{Request: w.request.URL.Path + "?" + request, KeepQuoted: quotesInput}
 	hidden := filter.Hide(message)
-	if hidden != message {
-		w.logger.Warn("a client was sent an error without its paths", "request_id", w.Header().Get("X-Request-Id"), "error", message)
+	if hidden != message && serverpath.HasPath(message) {
+		w.logger.Warn("a client was sent an error without its paths", "request_id", w.Header().Get("X-Request-Id"), "error", message[:min(len(message), maxLogged)])
 	}
 	return hidden
 }
 
+func (w *pathHider) isRefusal() bool { return w.isError && w.status < http.StatusInternalServerError }
+
 func (w *pathHider) hideInHeaders() {
 	for _, name := range []string{"X-Cluster-Warning", "X-Stream-Error"} {
 		for i, message := range w.Header()[name] {
-			w.Header()[name][i] = w.hide(message)
+			w.Header()[name][i] = w.hide(message, name == "X-Cluster-Warning" || w.isRefusal())
 		}
 	}
 }
@@ -80,7 +85,7 @@ func (w *pathHider) Write(data []byte) (int, error) {
 	if w.begin(); !w.isError {
 		return w.ResponseWriter.Write(data)
 	}
-	hidden := w.hide(string(data))
+	hidden := w.hide(string(data), w.isRefusal())
 	if h := w.Header(); h.Get("Content-Length") == strconv.Itoa(len(data)) {
 		h.Set("Content-Length", strconv.Itoa(len(hidden)))
 	} else {

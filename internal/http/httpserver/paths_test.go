@@ -59,3 +59,13 @@ func TestOnlyOperatorsSeeServerPaths(t *testing.T) {
 		}
 	}
 }
+
+func TestWarningKeepsTheCustomersValues(t *testing.T) {
+	const warning = `the pin has lost name="/backups/db"`
+	w := httptest.NewRecorder()
+	warn := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Add("X-Cluster-Warning", warning) })
+	serveWithoutPaths(warn, slog.New(slog.DiscardHandler), w, httptest.NewRequest(http.MethodPost, "/pins", nil))
+	if got := w.Header().Get("X-Cluster-Warning"); got != warning {
+		t.Errorf("got %q", got)
+	}
+}

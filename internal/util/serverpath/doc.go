@@ -1,2 +1,3 @@
-// Package serverpath removes the paths of a peer's files from the messages that customers read.
+// Package serverpath removes the paths of a peer's files, and the remedies that need an operator, from the
+// messages that customers read.
 package serverpath

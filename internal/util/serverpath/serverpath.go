@@ -3,7 +3,6 @@ package serverpath
 import (
 	"context"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -12,6 +11,9 @@ import (
 
 // placeholder replaces a path. It needs no escaping in JSON, XML or HTML.
 const placeholder = "[path]"
+
+// maxSearches is how many paths of a message are looked for in the request. A client chooses the length of both.
+const maxSearches = 64
 
 var (
 	// absolutePath matches a path and what precedes it, in plain text and within a JSON, XML or HTML string.
@@ -30,26 +32,43 @@ func MaySee(ctx context.Context) bool {
 }
 
 // Hide replaces every absolute file path in a message. It cannot use a list of directories, because the message may
-// come from another peer.
-func Hide(message string) string { return Filter{}.Hide(message) }
+// come from another peer. It is for a text that operators read too.
+func Hide(message string) string { return Filter{}.hidePaths(message) }
 
-// Filter is Hide for the response to a request, which may repeat paths that the client has sent.
+// HasPath reports whether Hide changes a message.
+func HasPath(message string) bool { return Hide(message) != message }
+
+// Filter is Hide for a text that only a customer reads, such as the response to a request. That may repeat paths that
+// the client has sent.
 type Filter struct {
 	Request    string // decoded URL; the paths in it are kept
 	KeepQuoted bool   // also keep the paths in quotes, as a message has them when it rejects input
 }
 
-// Hide replaces every absolute file path in a message that f does not keep.
+// Hide replaces every absolute file path in a message that f does not keep, and the remedies that need an operator.
 func (f Filter) Hide(message string) string {
+	if message == "" {
+		return ""
+	}
+	return hideRemedies(f.hidePaths(message))
+}
+
+func (f Filter) hidePaths(message string) string {
 	if !strings.Contains(message, "/") {
 		return message
 	}
-	for _, at := range slices.Backward(absolutePath.FindAllStringSubmatchIndex(message, -1)) {
+	var out strings.Builder
+	copied := 0
+	for i, at := range absolutePath.FindAllStringSubmatchIndex(message, -1) {
+		if i == maxSearches {
+			f.Request = ""
+		}
 		if !f.keeps(message[at[2]:at[3]], message[at[4]:at[5]]) {
-			message = message[:at[4]] + placeholder + message[at[5]:]
+			out.WriteString(message[copied:at[4]] + placeholder)
+			copied = at[5]
 		}
 	}
-	return message
+	return out.String() + message[copied:]
 }
 
 func (f Filter) keeps(before, path string) bool {

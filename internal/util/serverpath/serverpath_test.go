@@ -1,6 +1,7 @@
 package serverpath
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -45,5 +46,47 @@ func TestHideFrom(t *testing.T) {
 	}
 	if got := HideFrom(api.WithCaller(t.Context(), api.Caller{User: "admin"}), e); got.Message != "/srv is full" {
 		t.Errorf("an operator gets %+v", got)
+	}
+}
+
+func TestCustomersGetNoRemedyOfAnOperator(t *testing.T) {
+	customer := api.WithCaller(t.Context(), api.Caller{Token: "t", Scopes: api.NewScopes(api.ScopeRead)})
+	operator := api.WithCaller(t.Context(), api.Caller{User: "admin"})
+	const contact = "the cause; contact the operator"
+	for message, want := range map[string]string{
+		"the cause; unpin something, or raise ipfs.storage_max":                                            "the cause; unpin something, or contact the operator",
+		"the cause; free space on the full peers ('cluster-ctl ipfs gc'), or add peers":                    contact,
+		"the cause; free space ('cluster-ctl ipfs gc'), or add peers":                                      contact,
+		"the cause; free some space or add a disk (see 'cluster-ctl disks ls')":                            contact,
+		"the cause; free some space, raise ipfs.storage_max or add a disk":                                 contact,
+		"the cause; free some and try again":                                                               contact,
+		"the cause; remove some files from the disk of the IPFS repository":                                contact,
+		"the cause; see 'cluster-ctl disks ls'":                                                            contact,
+		"the cause; 'cluster-ctl peers ls' shows why":                                                      contact,
+		"the cause; check them with 'cluster-ctl health check'":                                            contact,
+		"the cause; check 'cluster-ctl peers ls', and try again":                                           contact + ", and try again",
+		"the cause; add peers, or choose a code with fewer shards":                                         contact + ", or choose a code with fewer shards",
+		"the cause; free some space and restart the peer: no space left":                                   contact + ": no space left",
+		"the cause: raise the limit there with 'ipfs config Datastore.StorageMax SIZE' and restart it":     "the cause: contact the operator",
+		"the cause. Add or repair peers ('cluster-ctl peers ls' lists them)":                               "the cause. Contact the operator",
+		"the cause. Lower the factors, or add or repair peers ('cluster-ctl peers ls' lists them)":         "the cause. Lower the factors, or contact the operator",
+		`{"message":"a: full; free some space on the disk; b: full; free some space on the disk","x":"y"}`: `{"message":"a: full; contact the operator; b: full; contact the operator","x":"y"}`,
+		"<p>the cause; see &#39;cluster-ctl disks ls&#39;</p>":                                             "<p>" + contact + "</p>",
+		"it has no free space; see 'cluster-ctl status', or add the content again":                         "it has no free space; see 'cluster-ctl status', or add the content again",
+	} {
+		e := api.Errorf(api.CodeNoSpace, "%s", message)
+		if got := HideFrom(customer, e).Message; got != want {
+			t.Errorf("a customer gets %q, want %q", got, want)
+		}
+		if HideFrom(operator, e).Message != message || Hide(message) != message {
+			t.Errorf("an operator does not get %q", message)
+		}
+	}
+}
+
+func TestSearchesInTheRequestAreBounded(t *testing.T) {
+	echo := strings.Repeat("x=/a,", maxSearches+3)
+	if got := (Filter{Request: echo}).Hide(echo); strings.Count(got, "/a") != maxSearches || strings.Count(got, placeholder) != 3 {
+		t.Errorf("got %q", got)
 	}
 }
