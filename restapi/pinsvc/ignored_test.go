@@ -24,6 +24,8 @@ func TestIgnoredInputIsNamed(t *testing.T) {
 	pin := func(more string) string { return fmt.Sprintf(`{"cid":%q%s}`, c, more) }
 	for _, test := range []struct{ method, target, body, want string }{
 		{"POST", "/pins", pin(`,"Name":"n","origins":[],"meta":{"a":"b","holdfast-replication":"2"}`), ""},
+		{"POST", "/pins", `{"cid":"ipfs://` + c + `"}`, ""},
+		{"POST", "/pins/" + c, `{"cid":"<https://ipfs.io/ipfs/` + c + `?filename=a>"}`, ""},
 		{"POST", "/pins?name=n", pin(""), `"name"`},
 		{"POST", "/pins", pin(`,"metadata":{},"replication":3`), `"metadata", "replication"`},
 		{"POST", "/pins", pin(`,"name":"a","name":"b"`), `"name"`},

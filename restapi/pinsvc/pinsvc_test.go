@@ -366,6 +366,7 @@ func TestErrors(t *testing.T) {
 	}{
 		{"POST", "/pins", `{}`, nil, 400, "BAD_REQUEST", "the cid is missing"},
 		{"POST", "/pins", `{"cid":"x"}`, nil, 400, "BAD_REQUEST", `"x" is not a CID`},
+		{"POST", "/pins", `{"cid":"https://ipfs.io/ipfs/` + cidOf(1).String() + `/a"}`, nil, 400, "BAD_REQUEST", "is not a CID"},
 		{"POST", "/pins", `nonsense`, nil, 400, "BAD_REQUEST", "not a valid pin"},
 		{"POST", "/pins", ``, nil, 400, "BAD_REQUEST", "not a valid pin"},
 		{"POST", "/pins", strings.TrimSuffix(pin, "}") + `,"name":"` + strings.Repeat("ü", 256) + `"}`, nil, 400, "BAD_REQUEST", "255 characters"},

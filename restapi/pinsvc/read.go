@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 )
 
 const (
@@ -30,7 +31,7 @@ func readPin(w http.ResponseWriter, r *http.Request) (body pinBody, options api.
 	if err != nil {
 		return body, options, "", api.Errorf(api.CodeInvalid, "read the body: %w", err)
 	}
-	if err := json.Unmarshal(data, &body); err != nil {
+	if body, err = decodePin(data); err != nil {
 		return body, options, "", api.Errorf(api.CodeInvalid, "the body is not a valid pin object: %w", err)
 	}
 	if options, err = body.options(); err != nil {
@@ -39,6 +40,25 @@ func readPin(w http.ResponseWriter, r *http.Request) (body pinBody, options api.
 	body.warnOfIgnored(w.Header(), data)
 	id, err = requestID(r, body)
 	return body, options, id, err
+}
+
+// decodePin decodes a pin object, whose cid may be a pasted link to a CID.
+func decodePin(data []byte) (body pinBody, cause error) {
+	if cause = json.Unmarshal(data, &body); cause == nil {
+		return body, nil
+	}
+	var linked struct {
+		pinBody
+		Link string `json:"cid"`
+	}
+	err := json.Unmarshal(data, &linked)
+	if err == nil {
+		linked.Cid, err = reported.Cid(linked.Link)
+	}
+	if err != nil {
+		return body, cause
+	}
+	return linked.pinBody, nil
 }
 
 // parseList parses the parameters of GET /pins.

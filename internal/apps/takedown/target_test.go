@@ -101,3 +101,12 @@ func TestFinalPunctuationCountsIfTheFileExists(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingFileIsNotReadAsItsDirectory(t *testing.T) {
+	s := New(Deps{Pinset: sitePins{}, Content: namedContent{}, Resolve: resolveSite, Gateways: func() []string { return nil }})
+	for _, below := range []string{"/!", "/#draft", "/a/#draft", "/a/?"} {
+		if got, err := s.target(t.Context(), "/ipfs/"+cidOf(0).String()+below); api.CodeOf(err) != api.CodeNotFound {
+			t.Errorf("%s: %s, %v", below, got.Path, err)
+		}
+	}
+}

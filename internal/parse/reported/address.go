@@ -23,6 +23,7 @@ type Address struct {
 	// Path is /ipfs/CID or /ipns/NAME, and the decoded path below it. It is empty for a download link.
 	Path api.Path
 	// Literal, if set, is meant instead of Path if it exists. Outside a URL, %, ? and # may be part of a file's name.
+	// It never has more segments than Path.
 	Literal api.Path
 	// Site, if set, is meant instead of Path if the URL's host is a site and not a gateway. A site can have a
 	// directory named ipfs.
@@ -69,18 +70,19 @@ func variants(text string, sites bool) []string {
 		return []string{text}
 	}
 	typed := unwrap(text)
-	all := []string{typed, withoutPunctuation(typed)}
+	all := []string{typed, unwrap(withoutPunctuation(typed))} // as Parse reads them
 	if plain := visible(text); plain != text {
-		all = append(all, withoutPunctuation(unwrap(plain)))
+		all = append(all, unwrap(withoutPunctuation(unwrap(plain))))
 	}
 	if all = slices.Compact(all); len(all) == 1 {
 		return all
 	}
 	var valid []string
 	var last string
+	given, _ := parse(typed, sites)
 	for _, spelling := range all {
 		address, err := parse(spelling, sites)
-		if err != nil {
+		if err != nil || pathDepth(typed) > 0 && pathDepth(string(address.Path)) < pathDepth(string(given.Path)) {
 			continue
 		}
 		segments := split(string(address.Path))
@@ -95,10 +97,24 @@ func variants(text string, sites bool) []string {
 	return valid
 }
 
+// pathDepth returns the number of segments in a valid path, including its root. It is 0 for any other text.
+func pathDepth(text string) int {
+	id, path, _ := api.ParsePath(text)
+	if id.Defined() {
+		return 1
+	}
+	return max(0, strings.Count(string(path), "/")-1)
+}
+
 var (
 	schemePrefix  = regexp.MustCompile(`(?i)^(?:([a-z][a-z0-9+]*)://|(ipfs|ipns|ipld|dweb):)`)
 	secondAddress = regexp.MustCompile(`\s\S*(://|/ip[fn]s/)`)
 )
+
+// hasSeveral reports whether text has several lines or addresses.
+func hasSeveral(text string) bool {
+	return strings.ContainsFunc(text, unicode.IsControl) || secondAddress.MatchString(text)
+}
 
 // parse reads an unwrapped address. Without sites, a host must be a gateway.
 func parse(typed string, sites bool) (address Address, err error) {
@@ -106,11 +122,14 @@ func parse(typed string, sites bool) (address Address, err error) {
 		return Address{Path: api.Path("/ipfs/" + id.String())}, nil
 	}
 	text, scheme := refang(typed), ""
-	if strings.ContainsFunc(text, unicode.IsControl) || secondAddress.MatchString(text) {
+	if hasSeveral(text) {
 		return address, errors.New("it has several lines or addresses")
 	}
 	if match := schemePrefix.FindStringSubmatch(text); match != nil {
 		text, scheme = text[len(match[0]):], strings.ToLower(match[1]+match[2])
+	}
+	if address, ok := inViewer(scheme, text); ok {
+		return address, nil
 	}
 	text, _, _ = strings.Cut(text, "#")
 	text, query, _ := strings.Cut(text, "?")
@@ -131,11 +150,24 @@ func parse(typed string, sites bool) (address Address, err error) {
 		address, err = onHost(segments[0], segments[1:], sites)
 	default:
 		address.Path, err = withoutHost(segments)
-		if literal, _ := withoutHost(split(typed)); scheme == "" && literal != address.Path {
-			address.Literal = literal
+		if scheme == "" {
+			return withLiteral(typed, address.Path, err)
 		}
 	}
 	return address, err
+}
+
+// withLiteral returns the address of a path that was decoded like a URL, with the given result. A file that is
+// missing, such as /ipfs/CID/docs/#draft, must not be taken for its directory.
+func withLiteral(typed string, decoded api.Path, err error) (Address, error) {
+	literal, invalid := withoutHost(split(typed))
+	switch {
+	case err != nil || literal == decoded:
+		return Address{Path: decoded}, err
+	case pathDepth(string(decoded)) < max(pathDepth(typed), pathDepth(string(literal))):
+		return Address{Path: literal}, invalid
+	}
+	return Address{Path: decoded, Literal: literal}, nil
 }
 
 func split(path string) []string {

@@ -56,7 +56,7 @@ func TestParse(t *testing.T) {
 
 func TestFileNameIsNotTakenForAFragment(t *testing.T) {
 	for _, text := range []string{expand("/ipfs/CID/#notes"), expand("/ipns/KEY/?")} {
-		if got, _ := Parse(text); string(got.Literal) != text || got.Cid().Defined() || got.Name() != "" {
+		if got, _ := Parse(text); got != (Address{Path: api.Path(text)}) || got.Cid().Defined() || got.Name() != "" {
 			t.Errorf("%s: %+v", text, got)
 		}
 	}

@@ -16,8 +16,8 @@ var (
 )
 
 // Readings returns the CIDs or paths that a pasted link can mean, in forms that api.ParsePath accepts. The first
-// is the most literal, and a later one is meant only if those before it do not exist. Unlike Parse, it takes
-// no host for a site. Errors have code invalid.
+// is the most literal, and a later one is meant only if those before it do not exist. None has fewer segments
+// than a valid path that is no URL. Unlike Parse, it takes no host for a site. Errors have code invalid.
 func Readings(text string) (readings []string, _ error) {
 	id, _, invalid := api.ParsePath(text)
 	if invalid == nil {
@@ -28,14 +28,12 @@ func Readings(text string) (readings []string, _ error) {
 	}
 	for _, spelling := range variants(detour.ReplaceAllString(text, "/$1"), false) {
 		if _, err := api.ParseCid(spelling); err == nil && !strings.Contains(spelling, "..") {
-			return append(readings, spelling), nil // it may be a requestid, which stands for less than its CID
+			readings = append(readings, spelling) // it may be a requestid, which stands for less than its CID
+			break
 		}
 		address, err := parse(spelling, false)
 		if err != nil || spelling == text && invalid == nil && !strings.ContainsAny(text, "%?#[") {
 			continue
-		}
-		if address.Literal != "" && strings.Count(string(address.Path), "/") == 2 {
-			address.Path = "" // /ipfs/CID/#notes is a file, even if it is missing
 		}
 		for _, path := range []api.Path{address.Literal, address.Path} {
 			if path != "" && !slices.Contains(readings, string(path)) {
@@ -43,8 +41,11 @@ func Readings(text string) (readings []string, _ error) {
 			}
 		}
 	}
+	if !schemePrefix.MatchString(text) {
+		readings = slices.DeleteFunc(readings, func(reading string) bool { return pathDepth(reading) < pathDepth(text) })
+	}
 	found := len(readings)
-	readings = slices.DeleteFunc(readings, func(reading string) bool { return reading != text && dropsCid(text, reading) })
+	readings = slices.DeleteFunc(readings, func(reading string) bool { return reading != text && dropsCid(withoutWebUICid(text), reading) })
 	switch {
 	case len(readings) > 0:
 		return readings, nil

@@ -8,17 +8,28 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
+
+// maxLayers limits the wrappers around an address. Each costs a pass over the text.
+const maxLayers = 16
 
 // punctuation can follow an address in a sentence.
 const punctuation = ".,;:!?。，"
 
 var (
 	enclosures = [][2]string{{"<", ">"}, {`"`, `"`}, {"'", "'"}, {"`", "`"}, {"“", "”"}, {"‘", "’"}, {"„", "“"}, {"«", "»"}, {"(", ")"}, {"[", "]"},
-		{"*", "*"}, {"_", "_"}}
+		{"*", "*"}, {"_", "_"}, {"{{", "}}"}, {"&lt;", "&gt"}, {"&quot;", "&quot"}, {"%3C", "%3E"}} // a final ; is punctuation
 
-	lead = regexp.MustCompile(`(?i)^(?:[-*•>]\s|URL:)`) // of a list item, of a quoted mail, and as in RFC 1738
+	// lead matches the beginning of a list item or a quoted mail, and a label.
+	lead = regexp.MustCompile(`(?i)^(?:(?:[-*+•>]|\d{1,9}[.)]|(?:ipfs |root )?(?:cid|hash|link|path) ?:)\s|URL:|CID:)`)
+	// encodedTail matches a space, quote or bracket that a program took for the end of a link.
+	encodedTail = regexp.MustCompile(`(?i)(?:%(?:20|22|3E|0A|0D|C2%A0|E2%80%8B)|&(?:gt|quot|nbsp))$`)
+	hostSuffix  = regexp.MustCompile(`^(\S+://\S+) \[((?:[\w-]+(?:\.|\[\.\]))+[\w-]+)\]$`) // as Proofpoint adds to plain text
+	inJSON      = regexp.MustCompile(`(?i)^(?:[a-z]+:\\/)?\\/`)
+	lineBreak   = regexp.MustCompile(`[ \t]*\r?\n[> \t]*`)
+	webFile     = regexp.MustCompile(`(?i)^[^/]*\.(?:html?|php|js|css|json|png|jpe?g|gif|svg|pdf|txt)$`) // no domain ends like that
 	// hyperlinks match a link with a label, and capture its target.
 	hyperlinks = []*regexp.Regexp{
 		regexp.MustCompile(`^!?\[(?:[^\[\]]|\[[^\]]*\])*\]\((\S+)(?: "[^"]*")?\)$`), // Markdown
@@ -36,7 +47,6 @@ var (
 
 // unwrap removes the spaces, invisible marks, markup, brackets, quotes and redirects around an address.
 func unwrap(text string) string {
-	const maxLayers = 16 // each costs a pass over the text
 	for before, layers := "", 0; before != text && layers < maxLayers; layers++ {
 		before = text
 		text = syntax.Trim(lead.ReplaceAllString(text, ""))
@@ -44,11 +54,62 @@ func unwrap(text string) string {
 			text = target
 		} else if inner, ok := enclosed(text); ok {
 			text = inner
-		} else if target, ok := redirectTarget(refang(text)); ok {
+		} else if joined, ok := joinLines(text); ok {
+			text = joined
+		} else if link, ok := withoutHostSuffix(strings.TrimRight(text, punctuation)); ok {
+			text = link
+		} else if inJSON.MatchString(text) {
+			text = strings.NewReplacer(`\/`, "/", `\u0026`, "&").Replace(text)
+		} else if target, ok := redirectTarget(refang(text)); ok && !hasSeveral(refang(text)) {
 			text = target
 		}
 	}
 	return text
+}
+
+// joinLines returns a URL or a CID that was wrapped over several lines, unless they could be separate addresses.
+func joinLines(text string) (string, bool) {
+	const maxLines = 32
+	lines := lineBreak.Split(text, maxLines)
+	if len(lines) == 1 || strings.ContainsFunc(strings.Join(lines, ""), unicode.IsSpace) {
+		return "", false
+	}
+	joined := lines[0]
+	for _, line := range lines[1:] {
+		if line == "" || strings.Contains(refang(line), "://") || isAddress(line) && !webFile.MatchString(line) && isAddress(joined) {
+			return "", false
+		}
+		joined += line
+	}
+	_, err := api.DecodeCid(joined)
+	return joined, err == nil || schemePrefix.MatchString(refang(joined))
+}
+
+func isAddress(line string) bool {
+	_, err := parse(withoutPunctuation(strings.TrimLeft(line, `<"'([{`)), true)
+	return err == nil
+}
+
+// destination returns the link at the end of any redirects. Calling unwrap for that would take exponential time.
+func destination(link string) string {
+	for range maxLayers {
+		target, ok := redirectTarget(refang(link))
+		if !ok {
+			break
+		}
+		link = target
+	}
+	return link
+}
+
+// withoutHostSuffix returns the link in "LINK [HOST]", if it leads to that host or a subdomain.
+func withoutHostSuffix(text string) (string, bool) {
+	match := hostSuffix.FindStringSubmatch(text)
+	if match == nil {
+		return "", false
+	}
+	target, err := url.Parse(refang(destination(match[1])))
+	return match[1], err == nil && strings.HasSuffix("."+strings.ToLower(target.Hostname()), "."+strings.ToLower(refang(match[2])))
 }
 
 func enclosed(text string) (string, bool) {
@@ -76,7 +137,7 @@ func linkTarget(text string) (string, bool) {
 		return "", false
 	}
 	// Nothing marks this label as one, so it must not be another address.
-	label, target := strings.Trim(match[1], " /"), unwrap(match[2])
+	label, target := strings.Trim(match[1], " /"), destination(match[2])
 	return target, !strings.Contains(label, "/") || strings.HasSuffix(strings.TrimSuffix(target, "/"), label)
 }
 
@@ -91,7 +152,9 @@ func withoutPunctuation(text string) string {
 			}
 		}
 		last, size := utf8.DecodeLastRuneInString(text)
-		if !strings.ContainsRune(marks, last) {
+		if tail := encodedTail.FindString(text[max(0, len(text)-len("%E2%80%8B")):]); tail != "" {
+			size = len(tail)
+		} else if !strings.ContainsRune(marks, last) {
 			break
 		}
 		text = text[:len(text)-size]

@@ -78,7 +78,7 @@ var layers = []layer{
 	{pkg: "node", why: whyComponent, may: with(storage, "internal/trackerseam",
 		"internal/shard/manifest", "internal/shard/stripe",
 		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
-		"internal/p2p/mesh", "internal/p2p/swarm",
+		"internal/http/httpx/ignored", "internal/http/httpx/route", "internal/p2p/mesh", "internal/p2p/swarm",
 		"internal/nodeseam", "internal/content/peerread", "internal/content/readahead", "internal/content/reuse", "internal/content/site")},
 
 	{pkg: "internal/shard/decode", may: []string{"internal/content/dag", "internal/shard/manifest", "internal/shard/stripe"}, why: whyComponent},
@@ -119,7 +119,7 @@ var layers = []layer{
 	{pkg: "internal/shard/build", may: []string{"internal/shard/decode", "internal/content/dag", "internal/storage/scratch", "internal/trackerseam",
 		"node/contract"}, why: whyFeature},
 
-	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/spool"}, why: whyHandler},
+	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/parse/reported", "internal/spool"}, why: whyHandler},
 	{pkg: "ipfsproxy", may: []string{"internal/content/dag", "internal/http/httpx", "internal/spool", "internal/content/kuborpc", "internal/replica/replace", "internal/replica/writeack"}, why: whyHandler},
 	{pkg: "rpc", may: []string{"internal/content/reuse", "internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
 	{pkg: "client", may: []string{"internal/content/filetree", "internal/http/httpx/route", "internal/replica/pinwait"}, why: "programs that import it should get few dependencies"},
@@ -249,7 +249,7 @@ var layers = []layer{
 		"internal/storage/atomicfile", "internal/util", "internal/version"}},
 	{pkg: "cluster-ctl/internal/dist", may: []string{"internal/parse"}, why: "it reaches the cluster only through the client"},
 	{pkg: "cluster-ctl/internal/dirsync", why: "it reaches the cluster only through the client",
-		may: []string{"internal/content/dag", "internal/content/dagbuild", "internal/content/filetree"}},
+		may: []string{"client", "internal/content/dag", "internal/content/dagbuild", "internal/content/filetree"}},
 	{pkg: "cluster-ctl/internal/extract", may: []string{"internal/storage/atomicfile"}, why: "it only writes files"},
 	{pkg: "cluster-ctl/internal/ignorerules", why: "it only matches paths"},
 	{pkg: "cluster-ctl/internal/logins", may: []string{"internal/parse", "internal/storage/atomicfile"}, why: "it only stores one file"},
