@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 // The leader knows the freed space by the time GC returns.
@@ -95,6 +96,19 @@ func TestGarbageIsCollectedInTurns(t *testing.T) {
 			"peer0 collecting 0 0 false", "peer0 collecting 0 0 false", "peer0 collecting 1 1000 false", "peer0 done 2 2000 false"}
 		if !slices.Equal(got, want) || listed != 4 {
 			t.Errorf("%d keys and the steps\n%q, want\n%q", listed, got, want)
+		}
+	})
+}
+
+// A peer that was frozen and answers again is not skipped because of the calls that timed out meanwhile.
+func TestGarbageIsCollectedAfterATimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, health := newWorld(t, 2, nil), new(sickness.Table)
+		s := &fakeGC{}
+		w.restart(func(d *Deps) { d.Node, d.Remote, d.Health = gcNode{fakeGC: s}, gcRemote{remote{world: w}, s}, health })
+		health.Failed(testPeer(1), sickness.Calls)
+		if sum, err := api.SumRepoGC(w.cluster.RepoGC(t.Context(), false)); err != nil || len(s.at) != 2 {
+			t.Errorf("%+v, %v", sum, err)
 		}
 	})
 }

@@ -3,6 +3,7 @@ package collecting
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
 	"log/slog"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 // stepInterval is how often GC progress is reported. The reports also keep the connection alive
@@ -133,7 +135,8 @@ func (c *Collector) collectAt(ctx context.Context, member peer.ID, removed func(
 	if member == c.deps.Self {
 		return c.CollectGarbage(ctx, removed)
 	}
-	if err := c.deps.Peers.Reachable(member); err != nil {
+	// The user has ordered work for this member, so a skip is a failure, and a delay is expected.
+	if err := c.deps.Peers.Reachable(member); err != nil && !errors.Is(err, sickness.ErrTimedOut) {
 		return err
 	}
 	return c.deps.Remote.CollectGarbage(ctx, member, removed)

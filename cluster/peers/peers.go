@@ -124,7 +124,7 @@ func (c *Peers) Reachable(member peer.ID) error {
 		return err
 	}
 	if since, timedOut := c.deps.Health.FailedAt(member, sickness.Calls); timedOut {
-		return api.Errorf(api.CodeUnavailable, "a call to the peer timed out at %s, so it is skipped for %s from then",
+		return api.Errorf(api.CodeUnavailable, "%w at %s, so it is skipped for %s from then", sickness.ErrTimedOut,
 			since.UTC().Format(time.RFC3339), sickness.Calls.Cooldown())
 	}
 	return nil

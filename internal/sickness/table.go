@@ -32,6 +32,9 @@ func (c Channel) Cooldown() time.Duration {
 	return 30 * time.Second
 }
 
+// ErrTimedOut is wrapped in the error about a member that is skipped only because of an earlier call.
+var ErrTimedOut = errors.New("a call to the peer timed out")
+
 // The error about a sick peer wraps ErrSlow if it still completes requests, and otherwise ErrFrozen.
 var (
 	ErrSlow   = errors.New("the peer is sick")
