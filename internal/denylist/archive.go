@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
@@ -15,8 +16,8 @@ import (
 // maxArchivePath bounds the work for one directory entry. Longer paths are not checked.
 const maxArchivePath = 4096
 
-// Archive applies path rules to a response that contains a whole tree. A rule that is double-hashed
-// or names no root does not reveal its directory, so the entries are checked as the response reads them.
+// Archive applies path rules to a response that contains a whole tree. A rule that is double-hashed,
+// names no root or is the cluster's does not reveal its directory, so the entries are checked as the response reads them.
 // A directory that occurs twice is checked at least once.
 //
 // It is safe for concurrent use. A nil Archive denies nothing.
@@ -33,7 +34,7 @@ type place struct{ dir, name string }
 
 // NewArchive returns the check of one response. Call Path, then Root, then Read.
 func (l *Lists) NewArchive() *Archive {
-	if l == nil || len(l.paths) == 0 { // the cluster's rules name blocks, not paths
+	if !l.Active() {
 		return nil
 	}
 	return &Archive{lists: l, unread: map[string]place{}}
@@ -57,11 +58,13 @@ func (a *Archive) Root(c cid.Cid) error {
 	if a == nil {
 		return nil
 	}
-	if rules := a.lists.rules.Load(); len(rules.hashed)+len(rules.plain[anySubject]) == 0 {
-		return nil // Path has seen every rule
-	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	named := slices.ContainsFunc(a.paths, func(p string) bool { return strings.HasPrefix(p, "/ipns/") })
+	hasDirectories := named && a.lists.cluster != nil && a.lists.cluster.HasRules()
+	if rules := a.lists.rules.Load(); len(rules.hashed)+len(rules.plain[anySubject]) == 0 && !hasDirectories {
+		return nil // Path has seen every rule
+	}
 	return a.expect(c, place{})
 }
 
@@ -113,7 +116,7 @@ func (a *Archive) checkEntries(dir string, data []byte) error {
 		if len(link.Name) > slot { // otherwise it is another shard
 			at.name = "/" + link.Name[slot:]
 			for _, root := range a.paths {
-				err = cmp.Or(err, a.lists.Path(root+dir+at.name))
+				err = cmp.Or(err, a.lists.Path(strings.TrimSuffix(root, "/")+dir+at.name))
 			}
 		}
 		if err = cmp.Or(err, a.expect(link.Cid, at)); err != nil {
