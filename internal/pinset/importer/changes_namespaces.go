@@ -2,6 +2,7 @@ package importer
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -32,6 +33,9 @@ func (i *Importer) chooseNamespaces() error {
 	if len(inDoubt) > 0 {
 		return fmt.Errorf("nothing was changed: the cluster lacks %s, and its audit log does not reach back to a removal; "+
 			"add --revert namespace to import it, or --keep-changes to leave it out", listNames(inDoubt))
+	}
+	if i.Only != nil && len(i.scope.omitted) > 0 && i.scope.total() == 0 && !i.KeepChanges {
+		return errors.New("nothing was changed: the selected pins are those of a namespace that was removed; add --revert namespace to bring it back")
 	}
 	i.tenants = i.scope.tenants(i.tenants)
 	return nil

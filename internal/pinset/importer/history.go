@@ -6,8 +6,10 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -15,6 +17,7 @@ import (
 // had, so that a restore into a new cluster needs no choice, also when it is resumed.
 type History struct {
 	Complete bool              // no audit record has expired
+	Since    time.Time         `json:",omitzero"` // of the oldest record
 	Removed  []state.RecordKey // records, webhooks and namespaces
 }
 
@@ -25,6 +28,7 @@ func ReadHistory(ctx context.Context, log func(context.Context, api.AuditQuery) 
 		if err != nil {
 			return nil, err
 		}
+		h.Since = cmp.Or(h.Since, record.Time)
 		kind, isRemoval := strings.CutSuffix(record.Action, "_remove")
 		key := state.RecordKey{Kind: kind, Namespace: record.Namespace, Name: record.Detail}
 		if record.Action == "unpin" && record.Detail == publicationKind { // its record was a claim
@@ -40,6 +44,22 @@ func ReadHistory(ctx context.Context, log func(context.Context, api.AuditQuery) 
 	return h, nil
 }
 
+// noteWritten notes a time that the input contains, so it was not written before. It ignores one from a wrong clock.
+func (i *Importer) noteWritten(at time.Time) {
+	if at.After(i.Written) && !at.After(cmp.Or(i.Rules.Now, time.Now())) {
+		i.Written = at
+	}
+}
+
+// noteUsage is noteWritten for a namespace, whose usage ends on the day of the export.
+func (i *Importer) noteUsage(namespace backup.Namespace) {
+	i.noteWritten(namespace.Created)
+	for _, usage := range namespace.Days {
+		day, _ := time.Parse(time.DateOnly, usage.Day) // zero if invalid
+		i.noteWritten(day)
+	}
+}
+
 // present is an index of a TenantsResult.
 type present struct {
 	History
@@ -51,10 +71,12 @@ type present struct {
 	olderPeer      bool // it tells no history, and to a restore no records
 }
 
-func indexPresent(current TenantsResult) present {
+// indexPresent returns the index for an input that was written at the given time or later.
+func indexPresent(current TenantsResult, written time.Time) present {
 	p := present{History: *cmp.Or(current.History, &History{}), olderPeer: current.History == nil,
 		namespaces: map[string]api.Namespace{api.DefaultNamespace: {}},
 		values:     map[state.RecordKey]string{}, removed: map[state.RecordKey]bool{}, namesOnStandby: current.NamesOnStandby}
+	p.Complete = p.Complete || !p.Since.IsZero() && written.After(p.Since) // it has every removal that followed
 	for _, namespace := range current.Namespaces {
 		p.namespaces[namespace.Name] = namespace.Namespace
 	}

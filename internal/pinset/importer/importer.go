@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -38,6 +39,8 @@ type Options struct {
 
 	// Snapshot makes the messages speak of a snapshot and a restore.
 	Snapshot bool
+	// Written is a time before which the input was not written. Check raises it to the newest time in the input.
+	Written time.Time
 	// BatchPins, if not 0, is the number of pins in a batch.
 	BatchPins int
 	// Trusted says that the input is an unchanged export. It is not searched for duplicates, which takes
@@ -235,6 +238,7 @@ func (i *Importer) scan() (backup.Summary, error) {
 	}
 	for _, namespace := range summary.Tenants.Namespaces {
 		i.scope.pinsIn[namespace.Name] += 0 // add the key, so that a namespace without pins also counts as imported
+		i.noteUsage(namespace)
 	}
 	if err := i.scope.resolve(summary.Export, i.source()); err != nil {
 		return summary, err
@@ -251,6 +255,7 @@ func (i *Importer) scan() (backup.Summary, error) {
 func (i *Importer) note(e backup.Entry) error {
 	namespace, id := namespaceOf(e), api.ClaimID{Cid: e.Pin.Cid}
 	i.scope.pinsIn[namespace]++
+	i.noteWritten(e.Pin.Timestamp)
 	stored := namespace
 	if inTrash(e) { // it duplicates no pin
 		stored, i.hasTrash = trash.Of(namespace), true

@@ -234,12 +234,12 @@ func TestHistoryOfAnExpiredLogHasItsLastRemovals(t *testing.T) {
 				yield(api.AuditRecord{}, api.Errorf(api.CodeGone, "expired"))
 				return
 			}
-			for _, r := range [][2]string{{"unpin", ""}, {"unpin", "publication"}, {"webhook_remove", "7"}, {"upload_url_remove", "8"}} {
-				yield(api.AuditRecord{Namespace: "acme", Action: r[0], Detail: r[1]}, nil)
+			for i, r := range [][2]string{{"unpin", ""}, {"unpin", "publication"}, {"webhook_remove", "7"}, {"upload_url_remove", "8"}} {
+				yield(api.AuditRecord{Namespace: "acme", Action: r[0], Detail: r[1], Time: savedAt.Add(time.Duration(i))}, nil)
 			}
 		}
 	})
-	if err != nil || h.Complete || !slices.Equal(h.Removed, []state.RecordKey{publicationKey("acme"), WebhookKey("acme", "7")}) {
+	if err != nil || h.Complete || h.Since != savedAt || !slices.Equal(h.Removed, []state.RecordKey{publicationKey("acme"), WebhookKey("acme", "7")}) {
 		t.Errorf("got %+v, %v", h, err)
 	}
 }
@@ -265,5 +265,38 @@ func TestReplaceLeavesExpiryToTheCluster(t *testing.T) {
 		if got := (liveCluster{has: has}).outcomeOf(t, has, options); got != "pin" {
 			t.Errorf("the cluster is sent %q", got)
 		}
+	}
+}
+
+// A removal after the input was written would be in an audit log that begins before that.
+func TestInputThatIsNewerThanTheAuditLogIsNotInDoubt(t *testing.T) {
+	const day = 24 * time.Hour
+	billed, newPin, futurePin := acme(5), claimIn("", nil), claimIn("", nil)
+	billed.Namespace.Days = []api.DailyUsage{{Day: savedAt.Add(20 * day).Format(time.DateOnly), ByteHours: 1}}
+	newPin.Claims[0].Created, futurePin.Claims[0].Created = savedAt.Add(20*day), savedAt.Add(400*day)
+	for what, c := range map[string]struct {
+		saved   []backup.Record
+		written time.Time
+		refused bool
+	}{
+		"a recent pin":        {saved: []backup.Record{acme(5), newPin}},
+		"recent usage":        {saved: []backup.Record{billed, claimIn("", nil)}},
+		"a recent snapshot":   {saved: []backup.Record{acme(5), claimIn("", nil)}, written: savedAt.Add(20 * day)},
+		"an old snapshot":     {saved: []backup.Record{acme(5), claimIn("", nil)}, written: savedAt.Add(day), refused: true},
+		"a pin in the future": {saved: []backup.Record{acme(5), futurePin}, refused: true},
+	} {
+		cluster := liveCluster{history: History{Since: savedAt.Add(10 * day)}}
+		i := New(bytes.NewReader(exportOf(t, c.saved)), Options{Log: io.Discard, Written: c.written, Rules: backup.Rules{Now: savedAt.Add(40 * day)}})
+		if err := cmp.Or(i.Check(), i.Plan(t.Context(), &cluster)); (err != nil) != c.refused || !c.refused && len(i.Changes()) > 0 {
+			t.Errorf("%s: %v, with the changes %v", what, err, i.Changes())
+		}
+	}
+}
+
+func TestSelectedPinOfARemovedNamespaceNeedsAChoice(t *testing.T) {
+	cluster := liveCluster{history: History{Complete: true, Removed: []state.RecordKey{namespaceKey("acme")}}}
+	i := New(bytes.NewReader(exportOf(t, []backup.Record{acme(5), claimIn("", nil)})), Options{Log: io.Discard, Only: func(api.Cid) bool { return true }})
+	if err := cmp.Or(i.Check(), i.Plan(t.Context(), &cluster)); err == nil || !strings.Contains(err.Error(), "--revert namespace") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -24,7 +24,7 @@ func (i *Importer) planTenants(ctx context.Context) (current TenantsResult, err 
 	if current, err = i.pinset.Tenants(ctx); err != nil && (!onlyPins || isTransient(err)) { // the first releases lack the route
 		return current, fmt.Errorf("read the cluster's namespaces: %w", err)
 	}
-	i.present = indexPresent(current)
+	i.present = indexPresent(current, i.Written)
 	if onlyPins {
 		return current, nil
 	}
