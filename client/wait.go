@@ -19,15 +19,12 @@ import (
 // pin. If ctx ends first, the error matches ctx.Err().
 //
 // It fails with not_found if the awaited pin is removed or expires, and with conflict if an unpinned
-// CID is pinned again. It waits for a CID that is not in the pinset yet until the deadline of ctx,
-// or for 15 seconds if there is none.
+// CID is pinned again. It waits for a CID that is not in the pinset yet until ctx ends.
 func (c *Client) WaitFor(ctx context.Context, id api.Cid, target api.TrackerStatus, limit int, interval time.Duration) (api.GlobalPinInfo,
 	error) {
 	if interval <= 0 {
 		interval = time.Second
 	}
-	_, bounded := ctx.Deadline()
-	pin := pinwait.Pin{Cid: id, Limit: limit, Anticipated: bounded || target == api.StatusUnpinned} // as when it awaits an expiry
-	return pinwait.One(ctx, pin, target, interval,
+	return pinwait.One(ctx, pinwait.Pin{Cid: id, Limit: limit, Anticipated: true}, target, interval,
 		func() (api.GlobalPinInfo, error) { return c.Status(ctx, id, false) })
 }

@@ -59,7 +59,6 @@ func TestWaitFor(t *testing.T) {
 			append(slices.Repeat([]m{{"a": pinned, "b": silent, "c": pinning}}, 30), m{"a": pinned, "b": remote, "c": pinned}), 31, ""},
 		{"a silent peer has the only copy", pinned, 0, []m{{"b": silent, "c": pinning}}, 17, "b (b): cluster_error: why"},
 		{"unpinned meanwhile", pinned, 0, []m{{"a": pinning}, {"a": gone}}, 6, "it was unpinned or has expired"},
-		{"never pinned", pinned, 0, []m{{"a": gone}}, 17, "it was unpinned or has expired"},
 		{"gone", gone, 0, []m{{"a": pinned, "b": remote}, {"a": gone, "b": gone}}, 2, ""},
 		{"gone everywhere", gone, 0, []m{{}}, 1, ""},
 	} {
@@ -98,9 +97,7 @@ func TestWaitForAPinOfAnotherClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		type m = map[string]api.TrackerStatus
 		s := &script{steps: append(slices.Repeat([]m{{"a": api.StatusUnpinned}}, 50), m{"a": api.StatusPinned})}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		if _, err := connect(t, client.Config{HTTPClient: &http.Client{Transport: s}}).WaitFor(ctx, cidA, api.StatusPinned, 0, 0); err != nil {
+		if _, err := connect(t, client.Config{HTTPClient: &http.Client{Transport: s}}).WaitFor(t.Context(), cidA, api.StatusPinned, 0, 0); err != nil {
 			t.Error(err)
 		}
 	})

@@ -59,6 +59,7 @@ type Options struct {
 	ExtendExpiry              time.Duration  // if not 0, no restored pin expires sooner, even if it has expired
 	Now                       time.Time      // the cluster's time, by which pins expire; if zero, this machine's
 	DryRun                    bool
+	Written                   time.Time     // when the snapshot began
 	DistinctBytes             uint64        // of the snapshot, with each block once; 0 if unknown
 	WaitTimeout               time.Duration // 0 means no limit
 	Drill                     bool          // leave out what acts outside the cluster: names, publications and webhooks
@@ -158,7 +159,7 @@ func (r *run) restore(ctx context.Context) (err error) {
 func (r *run) plan(ctx context.Context, export io.ReadSeeker) (*importer.Importer, error) {
 	options := importer.Options{Rules: backup.Rules{Now: cmp.Or(r.Now, time.Now()), Change: r.Change}, From: r.From, Into: r.Into,
 		RestoreTokens: r.RestoreTokens, SkipTokens: r.SkipTokens, Log: lockedWriter{&r.mu, r.Log},
-		Snapshot: true, BatchPins: 2 * groupPins, Trusted: true, DenyFirst: true, AfterPins: r.storeKeys,
+		Snapshot: true, Written: r.Written, BatchPins: 2 * groupPins, Trusted: true, DenyFirst: true, AfterPins: r.storeKeys,
 		Choices: r.Choices, Drill: r.Drill, Secrets: r.savedSecrets(), ImportPresent: r.importPresent}
 	if r.ExtendExpiry > 0 {
 		options.Rules.MinExpiry = options.Rules.Now.Add(r.ExtendExpiry).Truncate(time.Second)

@@ -8,7 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/pinwait"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
@@ -17,6 +20,8 @@ const (
 	waitInterval = 100 * time.Millisecond
 	// settleTime is how long a chunk may go without a finished pin before the rest are set aside.
 	settleTime = time.Second
+	// The log says what the wait is for after firstNote, and then every noteInterval.
+	firstNote, noteInterval = 10 * time.Second, time.Minute
 	// maxSlow limits the memory for the pins that are set aside.
 	maxSlow = 50_000
 )
@@ -28,7 +33,8 @@ type waiter struct {
 	slow     pinwait.List
 	pinsOf   map[api.Cid]uint64 // of the CIDs in slow
 	unlisted []sentCid          // those for which slow found no status
-	checked  uint64             // CIDs of the spool that were finished or set aside
+	nextNote time.Time
+	checked  uint64 // CIDs of the spool that were finished or set aside
 }
 
 func (r *run) wait(ctx context.Context) error {
@@ -37,9 +43,9 @@ func (r *run) wait(ctx context.Context) error {
 		ctx, cancel = context.WithTimeoutCause(ctx, r.WaitTimeout, ErrWaitTimeout)
 		defer cancel()
 	}
-	w := &waiter{run: r, pinsOf: map[api.Cid]uint64{}}
+	w := &waiter{run: r, pinsOf: map[api.Cid]uint64{}, nextNote: time.Now().Add(firstNote)}
 	w.slow = pinwait.List{Target: api.StatusPinned, Interval: 2 * waitInterval,
-		Progress: func([]api.GlobalPinInfo) { w.show() },
+		Progress: func(unfinished []api.GlobalPinInfo) { w.show(); w.note(unfinished) },
 		Finished: w.slowFinished, Failure: func(error) {},
 		Statuses: func(ctx context.Context, cids []api.Cid) iter.Seq2[api.GlobalPinInfo, error] {
 			return r.cluster.StatusAll(ctx, api.StatusQuery{Cids: cids, OmitRemote: true})
@@ -169,4 +175,14 @@ func (w *waiter) show() {
 	if w.Waiting != nil {
 		w.Waiting(w.done(), w.sent.cids)
 	}
+}
+
+// note names one of the pins that a long wait is for.
+func (w *waiter) note(unfinished []api.GlobalPinInfo) {
+	if len(unfinished) == 0 || time.Now().Before(w.nextNote) {
+		return
+	}
+	w.nextNote = time.Now().Add(noteInterval)
+	fmt.Fprintf(w.Log, "%d of %d CIDs are pinned; waiting for the holders of %s, which has %s\n", w.done(), w.sent.cids,
+		unfinished[0].Cid, english.Plural(copies.In(unfinished[0]).Complete, "complete copy", "complete copies"))
 }

@@ -95,3 +95,12 @@ func (h Holder) Problem() string {
 	}
 	return h.Error
 }
+
+// CannotStore reports whether the peer itself keeps the pin from completing, wherever the content is.
+func (h Holder) CannotStore() bool {
+	switch h.Reason {
+	case api.ReasonDiskFull, api.ReasonTooLarge, api.ReasonNodeDown, api.ReasonInternal:
+		return !h.Finished()
+	}
+	return false
+}

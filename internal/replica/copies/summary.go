@@ -9,6 +9,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
+// WantedColumn identifies the column of the replication factors in a table of pins. A table of summaries has the
+// complete copies there too.
+const WantedColumn = "WANTED"
+
 // Summary is the state of a pin's copies at one moment.
 type Summary struct {
 	Reports

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,6 +51,19 @@ func TestUnprovenCopyDoesNotEndAWait(t *testing.T) {
 	if v := evaluateStatus(info, api.StatusPinned, 1); v.reached || v.failed || len(v.reasons) != 1 {
 		t.Errorf("%+v", v)
 	}
+}
+
+func TestWaitEndsIfTheNodesOfAllHoldersAreDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		info := api.GlobalPinInfo{Created: time.Now(), PeerMap: map[string]api.PinInfoShort{
+			"a": {Status: api.StatusPinQueued, Reason: api.ReasonNodeDown, Error: "waiting for the IPFS node"}}}
+		_, err := One(ctx, Pin{}, api.StatusPinned, time.Second, func() (api.GlobalPinInfo, error) { return info, nil })
+		if took := time.Since(info.Created); err == nil || !strings.Contains(err.Error(), "IPFS node") || took < time.Minute || took > 2*time.Minute {
+			t.Errorf("%v after %s", err, took)
+		}
+	})
 }
 
 func TestListFinishesEveryPin(t *testing.T) {

@@ -16,6 +16,8 @@ const (
 	// unreachableGrace is how long a wait tolerates unreachable peers that it needs, or a peer that is behind and
 	// has yet to see the awaited change.
 	unreachableGrace = 15 * time.Second
+	// nodeGrace is how long a wait tolerates that the IPFS nodes that it needs are down. It covers their restart.
+	nodeGrace = time.Minute
 	// undoneGrace is how long a change that a wait has seen must be absent before it counts as undone.
 	undoneGrace = 3 * time.Second
 )
@@ -33,20 +35,17 @@ type Pin struct {
 	seen             bool // the pinset has had the awaited change
 	failedBefore     bool
 	unreachableSince time.Time
+	nodesDownSince   time.Time
 	undoneSince      time.Time
 }
 
 // observe reports whether status has reached target, or returns an error if it cannot. It gives up on a
 // peer after two consecutive errors, because the first may predate the awaited request, or after
-// unreachableGrace.
+// unreachableGrace or nodeGrace.
 func (p *Pin) observe(status api.GlobalPinInfo, target api.TrackerStatus) (reached bool, _ error) {
 	v := evaluateStatus(status, target, p.Limit)
-	if !v.unreachable {
-		p.unreachableSince = time.Time{}
-	} else if p.unreachableSince.IsZero() {
-		p.unreachableSince = time.Now()
-	}
-	if v.failed && p.failedBefore || v.unreachable && time.Since(p.unreachableSince) > unreachableGrace {
+	unreachable, nodesDown := lasted(&p.unreachableSince, v.unreachable), lasted(&p.nodesDownSince, v.nodesDown)
+	if v.failed && p.failedBefore || unreachable > unreachableGrace || nodesDown > nodeGrace {
 		return false, api.Errorf(api.CodeUnavailable, "%s cannot become %s: %s", p.Cid, target, strings.Join(v.reasons, "; "))
 	}
 	p.failedBefore = v.failed
@@ -54,6 +53,18 @@ func (p *Pin) observe(status api.GlobalPinInfo, target api.TrackerStatus) (reach
 		return true, nil
 	}
 	return false, p.checkUndone(status, target)
+}
+
+// lasted returns how long a condition has held, and keeps its start in since.
+func lasted(since *time.Time, holds bool) time.Duration {
+	if !holds {
+		*since = time.Time{}
+		return 0
+	}
+	if since.IsZero() {
+		*since = time.Now()
+	}
+	return time.Since(*since)
 }
 
 // checkUndone returns an error if the pinset has lacked the awaited change for some time: a pin was removed or has
@@ -132,12 +143,13 @@ type waitState struct {
 	reached     bool
 	failed      bool     // too many peers have failed
 	unreachable bool     // too few peers are reachable
+	nodesDown   bool     // too few peers have a working IPFS node
 	reasons     []string // one per failed or unreachable peer
 }
 
 func evaluateStatus(status api.GlobalPinInfo, target api.TrackerStatus, limit int) waitState {
 	var v waitState
-	involved, atTarget, broken, silent := 0, 0, 0, 0
+	involved, atTarget, broken, silent, noNode := 0, 0, 0, 0, 0
 	for _, p := range copies.In(status).Holders() {
 		involved++
 		switch {
@@ -147,6 +159,8 @@ func evaluateStatus(status api.GlobalPinInfo, target api.TrackerStatus, limit in
 			silent++
 		case p.Status == api.StatusPinError || p.Status == api.StatusUnpinError:
 			broken++
+		case p.Reason == api.ReasonNodeDown && p.State() == copies.Waiting:
+			noNode++
 		default:
 			continue
 		}
@@ -169,5 +183,6 @@ func evaluateStatus(status api.GlobalPinInfo, target api.TrackerStatus, limit in
 	// A lost holder stays allocated until its replacement has fetched the pin.
 	replacing := target == api.StatusPinned && atTarget > 0 && atTarget+broken+silent < involved
 	v.unreachable = !v.reached && involved-broken-silent < need && !replacing
+	v.nodesDown = noNode > 0 && involved-broken-silent-noNode < need && (atTarget == 0 || atTarget+broken+silent+noNode == involved)
 	return v
 }

@@ -21,8 +21,8 @@ const (
 	progressInterval = 500 * time.Millisecond
 )
 
-// StallTimeout is how long Await waits while no peer receives a block of the pin. It applies only
-// if the context has no deadline.
+// StallTimeout is how long Await waits while no peer receives a block of the pin. If the context
+// has a deadline, it applies only while no holder can store the pin.
 const StallTimeout = time.Minute
 
 // ErrUnpinned is wrapped in the error when the pin was removed during the wait.
@@ -48,7 +48,8 @@ type Write struct {
 	// NoRoom means that a disk filled up during the write. The leader has then already chosen every
 	// peer with free space, so Await adds another only if one of those fails.
 	NoRoom bool
-	// NoStallTimeout disables StallTimeout, for content that may appear on the network at any time.
+	// NoStallTimeout disables StallTimeout, for content that may appear on the network at any time, while a
+	// holder could store it.
 	NoStallTimeout bool
 	// Progress, unless nil, is called periodically with the most blocks and bytes that any peer has
 	// fetched of the pin. An error from it ends the wait.
@@ -116,6 +117,7 @@ type wait struct {
 	unable       map[peer.ID]bool      // the peers that have reported pin_error; this wait does not choose them again
 	stalledSince time.Time             // since when no holder has been fetching a missing copy; zero while one is
 	stoppedSince time.Time             // since when all holders report too_large; zero: they do not
+	blockedSince time.Time             // see blockedFor; zero: a holder can store the pin
 	nextRequest  time.Time             // no holders are requested before then
 	nextQuery    time.Time             // askLeader does nothing before then
 }
@@ -183,7 +185,7 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 	} else if !more && now.complete >= w.required && ctx.Err() == nil {
 		return true, nil
 	}
-	if !w.NoStallTimeout && time.Since(w.progressed) >= StallTimeout {
+	if blocked := w.blockedFor(reports); (!w.NoStallTimeout || blocked >= StallTimeout) && time.Since(w.progressed) >= StallTimeout {
 		return false, api.Errorf(api.CodeUnavailable, "no holder received a block for %s (%s)", StallTimeout, w.shortfall())
 	}
 	if w.Progress != nil && time.Since(w.reported) >= progressInterval {
@@ -225,6 +227,19 @@ func (w *wait) stoppedByQuota() bool {
 		w.stoppedSince = time.Now()
 	}
 	return time.Since(w.stoppedSince) >= declineWait
+}
+
+// blockedFor returns how long the pin has lacked required copies that no reachable holder can store.
+func (w *wait) blockedFor(reports copies.Reports) time.Duration {
+	unable := reports.Count(copies.Holder.CannotStore)
+	if unable == 0 || unable+reports.Possible() < reports.Total() || w.holders.complete >= w.required {
+		w.blockedSince = time.Time{}
+		return 0
+	}
+	if w.blockedSince.IsZero() {
+		w.blockedSince = time.Now()
+	}
+	return time.Since(w.blockedSince)
 }
 
 // shortfall describes, for an error message, how many copies are complete and why others are not.

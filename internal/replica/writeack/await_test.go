@@ -27,7 +27,7 @@ func always(status api.TrackerStatus) member {
 
 func failing(code api.Code) member {
 	return func(time.Duration) api.PinInfoShort {
-		return api.PinInfoShort{Status: api.StatusPinError, ErrorCode: code, Error: string(code)}
+		return api.PinInfoShort{Status: api.StatusPinError, ErrorCode: code, Error: string(code), Reason: api.ReasonOf(&api.Error{Code: code})}
 	}
 }
 
@@ -320,4 +320,39 @@ func TestWaitWithoutStallTimeoutReportsProgress(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// A wait for content that may yet appear still ends if the holders could not store it.
+func TestPatientWaitEndsIfNoHolderCanStore(t *testing.T) {
+	absent := func(time.Duration) api.PinInfoShort {
+		return api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeUnavailable, Reason: api.ReasonNoProviders}
+	}
+	noNode := func(time.Duration) api.PinInfoShort {
+		return api.PinInfoShort{Status: api.StatusPinQueued, Reason: api.ReasonNodeDown, Error: "waiting for the IPFS node"}
+	}
+	const late = 10 * StallTimeout
+	for name, test := range map[string]struct {
+		a, b member
+		err  string
+	}{
+		"full disks":            {until(late, full, complete), until(late, full, complete), "no_space"},
+		"failed disks":          {until(late, broken, complete), until(late, broken, complete), "internal"},
+		"one full, one dead":    {until(late, full, complete), until(late, dead, complete), "0 of 2 copies"},
+		"failed nodes":          {until(late, noNode, complete), until(late, noNode, complete), "waiting for the IPFS node"},
+		"space is freed":        {until(StallTimeout/2, full, complete), until(StallTimeout/2, full, complete), ""},
+		"content appears":       {until(late, absent, complete), until(late, full, complete), ""},
+		"briefly full, later":   {until(late, absent, until(late+5*time.Second, full, complete)), until(late+5*time.Second, full, complete), ""},
+		"holders are restarted": {until(late, dead, complete), until(late, dead, complete), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				pin := api.Pin{PinOptions: api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 2}, Allocations: []peer.ID{a, b}}
+				cluster := &fakeCluster{members: map[peer.ID]member{a: test.a, b: test.b}, pin: pin, begun: time.Now()}
+				_, err := Await(t.Context(), cluster, Write{Pin: pin, NoStallTimeout: true})
+				if (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
+					t.Errorf("error %v after %s, want %q", err, time.Since(cluster.begun), test.err)
+				}
+			})
+		})
+	}
 }

@@ -37,7 +37,7 @@ func (w *wait) classify(reports copies.Reports) holders {
 			delete(w.stored, name)
 			h.problem = max(h.problem, fmt.Sprintf("peer %s: %s", cmp.Or(holder.PeerName, name), holder.Problem()))
 		}
-		if state == copies.Waiting && reports.OnlyInShards() { // it says what the shards lack
+		if state == copies.Waiting && reports.OnlyInShards() || holder.CannotStore() { // it says what the shards or the peer lack
 			h.problem = cmp.Or(h.problem, holder.Error)
 		}
 		switch {
