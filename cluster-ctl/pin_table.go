@@ -13,7 +13,7 @@ func pinTable(namespaces bool) show.Listing[copies.Summary] {
 	table := show.Listing[copies.Summary]{Empty: pins.Empty}
 	for _, of := range pins.Columns {
 		column := show.Column[copies.Summary]{Name: of.Name, Fit: of.Fit, Cell: func(s copies.Summary) string { return of.Cell(s.Pin) }}
-		if of.Name == "WANTED" {
+		if of.Name == copies.WantedColumn {
 			column.Name, column.Cell = "COPIES", func(s copies.Summary) string { return completeCopies(s) + " of " + of.Cell(s.Pin) }
 		}
 		table.Columns = append(table.Columns, column)

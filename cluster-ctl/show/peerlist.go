@@ -2,6 +2,8 @@ package show
 
 import (
 	"encoding/json"
+	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -50,11 +52,29 @@ func PeerTable(s *Screen, ids []api.ID, wide bool) error {
 		if !wide {
 			id.Term = 0 // the leader's term is not unusual
 		}
+		id.Alerts, _ = splitAlerts(id.Alerts)
 		lines = append(lines, joinSet(", ", details...))
 		lines = append(lines, peerNoteList(id, "peer")...)
 		return append(lines, labelled("in maintenance until ", optionalTime(id.MaintenanceUntil)))
 	}
-	return List(s, Values(ids...), Listing[api.ID]{Columns: columns, Notes: notes, Fields: peerFields()})
+	if err := List(s, Values(ids...), Listing[api.ID]{Columns: columns, Notes: notes, Fields: peerFields()}); err != nil || s.CSV {
+		return err
+	}
+	writeWrapped(s.Out, width, func(w io.Writer) { writeClusterAlerts(w, ids) })
+	return nil
+}
+
+// writeClusterAlerts writes the alerts that concern no single peer, if there are any.
+func writeClusterAlerts(w io.Writer, ids []api.ID) {
+	var all []string
+	for _, id := range ids {
+		_, cluster := splitAlerts(id.Alerts)
+		all = append(all, cluster...)
+	}
+	slices.Sort(all)
+	for _, note := range alertNotes(slices.Compact(all)) {
+		fmt.Fprintf(w, "\n%s\n", note)
+	}
 }
 
 // peerIdentityColumns returns the columns of the name and the ID, which are what other commands take.

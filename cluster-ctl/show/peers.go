@@ -131,8 +131,31 @@ func peerNoteList(id api.ID, onePeer string) []string {
 		add(unseen == 1, "cannot reach 1 other %s", onePeer)
 		add(unseen > 1, "cannot reach %d other peers", unseen)
 	}
-	add(len(id.Alerts) > 0, "ALERTS: %s", strings.Join(id.Alerts, ", "))
-	return out
+	return append(out, alertNotes(id.Alerts)...)
+}
+
+// splitAlerts separates the alerts about a peer from those about the cluster, which the leader reports with its own.
+func splitAlerts(names []string) (own, cluster []string) {
+	for _, name := range names {
+		if api.RaisedByLeader(name) {
+			cluster = append(cluster, name)
+		} else {
+			own = append(own, name)
+		}
+	}
+	return own, cluster
+}
+
+// alertNotes lists the alerts that a peer reports, in up to two notes.
+func alertNotes(names []string) (notes []string) {
+	own, cluster := splitAlerts(names)
+	if len(own) > 0 {
+		notes = append(notes, "ALERTS: "+strings.Join(own, ", "))
+	}
+	if len(cluster) > 0 {
+		notes = append(notes, "CLUSTER ALERTS: "+strings.Join(cluster, ", "))
+	}
+	return notes
 }
 
 // countUnreachable returns the number of other members that a peer cannot reach.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 const noPins = "no pins found"
@@ -23,7 +24,7 @@ func PinListing(namespaces bool) Listing[api.Pin] {
 	l := Listing[api.Pin]{Text: Pin, Empty: noPins, Fields: pinFields(), Columns: []Column[api.Pin]{
 		{Name: "NAME", Fit: Wrapped, Cell: func(p api.Pin) string { return Name(p.Name) }},
 		{Name: "CID", Fit: OwnLine, Cell: func(p api.Pin) string { return p.Cid.String() }},
-		{Name: "WANTED", Cell: replicaRange},
+		{Name: copies.WantedColumn, Cell: replicaRange},
 		{Name: "ADDED (UTC)", Cell: func(p api.Pin) string { return minute(p.Timestamp) }},
 		{Name: "OPTIONS", Fit: Wrapped, Cell: pinOptions},
 	}}

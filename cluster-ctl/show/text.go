@@ -82,8 +82,8 @@ func roleAndState(id api.ID) string {
 	if tags := Tags(id.Tags); tags != "" {
 		text += " | " + tags
 	}
-	if len(id.Alerts) > 0 {
-		text += " | ALERTS: " + strings.Join(id.Alerts, ", ")
+	for _, note := range alertNotes(id.Alerts) {
+		text += " | " + note
 	}
 	return text
 }
