@@ -90,7 +90,11 @@ func (q *quota) countYielding(ctx context.Context, n api.Namespace, roots uint64
 		return nil
 	}
 	targets, err := held.EarlierTargets(ctx, q.deps.Peer.Pinset, n.Name)
-	q.yielding.Store(uint64(len(targets)))
+	if err != nil {
+		return err
+	}
+	waiting, err := held.WaitingVersions(q.deps.Peer.Pinset, n)
+	q.yielding.Store(uint64(len(targets)) + waiting)
 	return err
 }
 

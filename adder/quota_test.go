@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
 	"math/rand/v2"
 	"mime/multipart"
 	"strings"
@@ -182,6 +183,28 @@ func TestRefusedBeforeTheBodyIsRead(t *testing.T) {
 		body := &largeFile{}
 		if err := w.add(actingIn(t, namespace), body.form(), api.NewAddParams()); api.CodeOf(err) != want || body.read > 0 {
 			t.Errorf("%s: %v after %d bytes", namespace, err, body.read)
+		}
+	}
+}
+
+// waitingVersion is a pinset in which one version of acme waits for copies of its successor.
+type waitingVersion struct{}
+
+func (waitingVersion) NewestClaims(context.Context, api.PinFilter) iter.Seq2[api.Claim, error] {
+	return func(func(api.Claim, error) bool) {}
+}
+
+func (waitingVersion) ReplacedClaims() iter.Seq2[api.Claim, error] {
+	return func(yield func(api.Claim, error) bool) { yield(api.Claim{Namespace: "acme", Fallback: true}, nil) }
+}
+
+func TestWaitingVersionLeavesRoomForAnUpload(t *testing.T) {
+	for pins, want := range map[uint64]api.Code{2: "", 3: api.CodeOverQuota} {
+		n := api.Namespace{Name: "acme", Quota: api.Quota{MaxPins: 2}, Usage: api.NamespaceUsage{Pins: pins}}
+		q := quota{namespace: n.Name, pins: true}
+		q.deps.Namespace, q.deps.Peer.Pinset = func(string) (api.Namespace, bool) { return n, true }, waitingVersion{}
+		if err := q.checkReplica(t.Context(), 0, 1); api.CodeOf(err) != want {
+			t.Errorf("with %d pins: %v, want the code %q", pins, err, want)
 		}
 	}
 }

@@ -27,7 +27,7 @@ const (
 // BulkLine is one line of a bulk write: it pins or unpins a CID or a path. Its JSON form is
 // {"cid":…, options…}, {"path":…, options…} or {"unpin": CID or path}. "force": true
 // overrides the protection of a pin, and "confirm": TOKEN confirms an unpin that was refused as a
-// possible mass unpin.
+// possible mass unpin. The "name" of an unpin is the one under which the CID was listed; see docs/reference/bulk.md.
 //
 // Between peers, encoding costs about the same for every field, so the codec tags here and in the
 // nested types omit empty fields.
@@ -147,6 +147,7 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	if l.Unpin {
+		l.Options.Name = in.Name
 		return nil
 	}
 	l.Options = in.PinOptions
@@ -263,6 +264,7 @@ func (l *BulkLine) AppendJSON(to []byte) ([]byte, error) {
 	}
 	w.put("force", l.Force, l.Force)
 	w.put("confirm", l.Confirm, l.Confirm != "")
+	w.put("name", l.Options.Name, l.Unpin && l.Options.Name != "")
 	if !l.Unpin {
 		for _, option := range Options {
 			if option.Given(&l.Options) {

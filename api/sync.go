@@ -41,6 +41,11 @@ type SyncRetention struct {
 	Force bool // retire protected versions too
 	// Newest, if defined, makes the request fail with CodeConflict if another version is the newest.
 	Newest Cid
+	// Published, if defined, asks for room in the quota for the next version, which counts toward Keep. It is the
+	// target of an owned name, and stays. Other versions are retired only if the next one would not fit otherwise,
+	// and fits without them. Peers of 0.5 and earlier do not support it.
+	Published Cid
+	Size      uint64 // of the next version, in bytes; required with Published
 }
 
 // BlockLinks lists the links of one block.

@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // TrashSince is the first version of the Raft log commands with which a namespace can have a trash.
 const TrashSince uint32 = 14
@@ -89,6 +92,8 @@ type TrashResult struct {
 	Bytes    uint64         `json:"bytes"`              // their logical bytes
 	Failed   uint64         `json:"failed"`             // entries that were refused, and CIDs that have no entry
 	Failures []TrashFailure `json:"failures,omitempty"` // the first 100 of those
+	// Warning says that the namespace is over its quota after a restore.
+	Warning string `json:"warning,omitempty" codec:",omitempty"`
 }
 
 // TrashFailure says why an entry of a trash was not restored or purged.
@@ -101,6 +106,6 @@ type TrashFailure struct {
 // Add adds the outcome of further entries.
 func (r *TrashResult) Add(more TrashResult) {
 	r.Pins, r.Bytes, r.Failed = r.Pins+more.Pins, r.Bytes+more.Bytes, r.Failed+more.Failed
-	r.Failures = append(r.Failures, more.Failures...)
+	r.Failures, r.Warning = append(r.Failures, more.Failures...), cmp.Or(more.Warning, r.Warning)
 	r.Failures = r.Failures[:min(len(r.Failures), MaxTrashFailures)]
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // A charge falls to the size that the holders measure at the claim's depth. It never rises.
@@ -49,6 +50,20 @@ func TestReviewOfChargesResumes(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.pin("a", 1, api.PinOptions{})
 		time.Sleep(3 * time.Minute)
+		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Bytes: 100})
+	})
+}
+
+// A leader of release 0.5 copies the stored exemption of an earlier target that is published again.
+func TestStaleExemptionEnds(t *testing.T) {
+	tenants(t, 1, nil, func(t *testing.T, w *tenantWorld) {
+		wantCode(t, "add", w.add("a", 1, 100), "")
+		claim, pin := w.claims("a", 1)[0], w.get(testCid(1))
+		claim.Exempt = claim.Bytes
+		w.propose(state.ClaimCommand{Cid: pin.Cid.Cid, Pin: &pin, Expect: pin.Revision, Put: []api.Claim{claim}, At: time.Now()}.Encode())
+		w.wantUsage("a", api.NamespaceUsage{Pins: 1})
+		defer w.lead()()
+		time.Sleep(time.Minute)
 		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Bytes: 100})
 	})
 }

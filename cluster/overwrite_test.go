@@ -156,7 +156,7 @@ func TestFewerCopiesNeedTheRight(t *testing.T) {
 		"default factors":        {api.PinRequest{}, false, false, 3, "scope unpin"},
 		"update":                 {api.PinRequest{Options: api.PinOptions{PinUpdate: testCid(2)}}, false, false, 3, "scope unpin"},
 		"force without unpin":    {api.PinRequest{Options: factors(1, 1), Force: true}, false, true, 3, "scope unpin"},
-		"force":                  {api.PinRequest{Options: factors(1, 1), Force: true}, true, true, 1, ""},
+		"force":                  {api.PinRequest{Options: factors(1, 1), Force: true}, true, true, 1, `protect="true"`},
 		"defaults with no force": {api.PinRequest{}, true, true, 3, "protected"},
 	} {
 		inBothNamespaces(t, name, func(t *testing.T, w *tenantWorld, ns string) {
@@ -169,6 +169,9 @@ func TestFewerCopiesNeedTheRight(t *testing.T) {
 			result, err := w.cluster.Pin(ctx, test.req)
 			wantCode(t, "pin", err, "")
 			warnings := []string{result.Warning}
+			if test.req.Force {
+				w.pin(ns, 1, options)
+			}
 			if !test.req.Keep {
 				warnings = append(warnings, w.bulkLine(ctx, api.BulkLine{Cid: testCid(1), Options: test.req.Options, Force: test.req.Force}).Warning)
 			}

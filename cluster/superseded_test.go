@@ -71,6 +71,37 @@ func TestVersionsThatWaitForCopiesAreFree(t *testing.T) {
 	})
 }
 
+// Versions that wait for a slow holder have another max-pins.
+func TestVersionsThatWaitForCopiesAreNotCounted(t *testing.T) {
+	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+		w.update("a", api.NamespaceChange{MaxPins: new(uint64(2))})
+		wantCode(t, "first version", w.add("a", 1, 100), "")
+		for i := 2; i <= 4; i++ {
+			wantCode(t, "next version", w.add("a", i, 100), "")
+			w.remove("a", api.UnpinRequest{Cid: testCid(i - 1), After: &api.ClaimID{Cid: testCid(i)}, Fallback: true})
+		}
+		wantCode(t, "a version beyond twice max-pins", w.add("a", 5, 100), api.CodeOverQuota)
+		w.wantPinned(1, 2, 3, 4)
+	})
+}
+
+// A leader that cannot commit does not know whether the quota has room, so the pin must be tried again.
+func TestNoRefusalIfRoomCannotBeMade(t *testing.T) {
+	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+		w.maxBytes("a", 1000)
+		wantCode(t, "first version", w.add("a", 1, 100), "")
+		wantCode(t, "second version", w.add("a", 2, 100), "")
+		w.remove("a", api.UnpinRequest{Cid: testCid(1), After: &api.ClaimID{Cid: testCid(2)}, Fallback: true})
+		w.maxBytes("a", 250)
+		election := func() {
+			w.setLeader("")
+			time.AfterFunc(time.Second, func() { w.setLeader(testPeer(0)) })
+		}
+		w.before = func() { w.before = election } // after the refusal, and before the exemption of the first version
+		wantCode(t, "third version", w.add("a", 3, 100), "")
+	})
+}
+
 // INV-REPLACE: a request that is replaced before its holders have begun may have content that they will find.
 func TestSupersededRequestGoesAtOnceOnlyIfItFailed(t *testing.T) {
 	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/deciding"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/held"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
@@ -74,7 +75,23 @@ func (c *Cluster) restoreTrash(ctx context.Context, selection api.TrashSelection
 	if err := namespace.CheckActive(); err != nil {
 		return api.TrashResult{}, err
 	}
-	return c.changeTrash(ctx, ops.RestoreEntries, selection.TrashFilter)
+	result, err := c.changeTrash(ctx, ops.RestoreEntries, selection.TrashFilter)
+	if limited := namespace.Quota.MaxBytes > 0 || namespace.Quota.MaxPins > 0; err == nil && limited && result.Pins > 0 {
+		_ = c.agreement.Barrier(ctx) // without it, only the warning may be missing
+		namespace, _ = c.deps.State.Namespace(namespace.Name)
+		result.Warning = c.overQuotaWarning(ctx, namespace)
+	}
+	return result, err
+}
+
+// overQuotaWarning is for a restore, which brings back retired versions even if the quota has no room for them.
+func (c *Cluster) overQuotaWarning(ctx context.Context, n api.Namespace) string {
+	lastPinFits, err := held.FitsPin(ctx, c.deps.State, n, max(n.Usage.Pins+n.Trash.Pins, 1)-1)
+	if (n.Quota.MaxBytes == 0 || n.Usage.Bytes <= n.Quota.MaxBytes) && (lastPinFits || err != nil) {
+		return ""
+	}
+	return "namespace " + n.Name + " is now over its quota, so new pins and further restores can be refused; " +
+		"the next 'cluster-ctl sync --publish' retires the restored versions of a site again"
 }
 
 func (c *Cluster) purgeTrash(ctx context.Context, selection api.TrashSelection) (api.TrashResult, error) {
@@ -92,7 +109,8 @@ func (c *Cluster) emptyTrash(ctx context.Context, name string) error {
 	return err
 }
 
-// changeTrash has the leader run op on the entries that filter selects now.
+// changeTrash has the leader run op on the entries that filter selects now. Retired versions go last, in batches of
+// their own: they are restored even beyond max-pins, and would take the places that the other entries have kept.
 func (c *Cluster) changeTrash(ctx context.Context, op operation.Op[[]ops.TrashRef, api.TrashResult], filter api.TrashFilter) (total api.TrashResult, _ error) {
 	if err := op.Available(ctx, c.operations); err != nil {
 		return total, err
@@ -100,12 +118,15 @@ func (c *Cluster) changeTrash(ctx context.Context, op operation.Op[[]ops.TrashRe
 	if err := c.agreement.Barrier(ctx); err != nil {
 		return total, err
 	}
-	var batch []ops.TrashRef
-	send := func() error {
-		result, err := op.Call(ctx, c.operations, batch)
-		total.Add(result)
-		batch = nil
-		return partly(total, err)
+	var batch, retired []ops.TrashRef
+	send := func(refs []ops.TrashRef) error {
+		for chunk := range slices.Chunk(refs, api.MaxBulkChunk) {
+			result, err := op.Call(ctx, c.operations, chunk)
+			if total.Add(result); err != nil {
+				return partly(total, err)
+			}
+		}
+		return nil
 	}
 	matched := map[api.ClaimID]bool{}
 	for entry, err := range c.trashEntries(ctx, filter) {
@@ -115,11 +136,14 @@ func (c *Cluster) changeTrash(ctx context.Context, op operation.Op[[]ops.TrashRe
 		if len(filter.IDs) > 0 {
 			matched[entry.ID], matched[api.ClaimID{Cid: entry.ID.Cid}] = true, true
 		}
-		batch = append(batch, ops.TrashRef{ID: entry.ID, TrashedMicros: entry.Created.UnixMicro(), Bytes: entry.Bytes})
-		if len(batch) == api.MaxBulkChunk {
-			if err := send(); err != nil {
+		ref := ops.TrashRef{ID: entry.ID, TrashedMicros: entry.Created.UnixMicro(), Bytes: entry.Bytes}
+		if trash.IsRetired(entry) {
+			retired = append(retired, ref)
+		} else if batch = append(batch, ref); len(batch) == api.MaxBulkChunk {
+			if err := send(batch); err != nil {
 				return total, err
 			}
+			batch = nil
 		}
 	}
 	for _, id := range filter.IDs {
@@ -128,10 +152,10 @@ func (c *Cluster) changeTrash(ctx context.Context, op operation.Op[[]ops.TrashRe
 				"%s is not in the trash of namespace %s, or not for these times; see 'cluster-ctl trash ls'", id, caller.Of(ctx).In())}}})
 		}
 	}
-	if len(batch) == 0 {
-		return total, nil
+	err := send(batch)
+	if err == nil {
+		err = send(retired)
 	}
-	err := send()
 	return total, err
 }
 

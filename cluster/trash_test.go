@@ -116,6 +116,32 @@ func TestPendingEntriesObeyTheQuota(t *testing.T) {
 	})
 }
 
+// Retired versions are restored even beyond max-pins, and must not take the places that unpinned entries have kept.
+func TestRestoreBesideRetiredVersions(t *testing.T) {
+	const unpinned, retired = 8, 8
+	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+		w.keepTrash("a", time.Hour)
+		w.update("a", api.NamespaceChange{MaxPins: new(uint64(unpinned))})
+		for i := range unpinned + retired {
+			time.Sleep(time.Second)
+			at := time.Now()
+			claim := api.Claim{Namespace: "a", ID: api.ClaimID{Cid: testCid(i)}, Created: at, Bytes: 10}
+			entry := trash.Hide(claim, at, at.Add(time.Hour), "")
+			if i%2 == 0 {
+				entry = trash.Retire(claim, at, at.Add(time.Hour))
+			}
+			line := api.BulkLine{Cid: testCid(i), Options: entry.Options, Import: &api.Import{Claim: &entry}}
+			if result := oneChunk(t, w.cluster, []api.BulkLine{line})[0]; result.Err != nil {
+				t.Fatal(result.Err)
+			}
+		}
+		w.restoreAll("a")
+		if namespace, _ := w.state.Namespace("a"); namespace.Usage.Pins != unpinned+retired {
+			t.Errorf("%d pins were restored, want %d", namespace.Usage.Pins, unpinned+retired)
+		}
+	})
+}
+
 func TestPendingEntriesExpire(t *testing.T) {
 	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
 		defer w.lead()()

@@ -129,16 +129,16 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 			p.Err = api.Errorf(api.CodeNotFound, "%s is not pinned", p.Cid)
 		default:
 			p.Pin, p.Protected = pins[k], pins[k].Protect
-			if key := lines[i].Claim; key != nil {
+			key := lines[i].Claim
+			if key != nil {
 				p.Err = api.AsError(c.restrictToClaim(p, namespace, *key))
-			} else if p.Protected && p.Pin.Claimed {
-				p.Err = api.AsError(c.leaveNames(p, namespace, lines[i].Force))
-			}
-			if p.Err == nil && p.Pin.Claimed && lines[i].Claim == nil {
-				p.Err = api.AsError(c.addOtherNames(p, namespace, lines[i].Force))
+			} else if p.Pin.Claimed {
+				var err error
+				key, err = c.addNames(p, namespace, lines[i])
+				p.Err = api.AsError(err)
 			}
 			if p.Err == nil {
-				p.Err = api.AsError(c.addTrash(p, cmp.Or(namespace, api.DefaultNamespace), lines[i].Claim))
+				p.Err = api.AsError(c.addTrash(p, cmp.Or(namespace, api.DefaultNamespace), key))
 			}
 			if p.Err == nil && p.LastCopy == nil {
 				sought, places = append(sought, p.Cid), append(places, i)
@@ -162,16 +162,40 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 	return out
 }
 
-// addOtherNames notes the further names that an unpin of the entire CID removes, and whether that needs force.
-func (c *Previews) addOtherNames(p *api.UnpinPreview, namespace string, force bool) error {
+// addNames notes in a preview which names a line without a claim removes. If that is only the line's own, it returns the
+// key of a claim with that name.
+func (c *Previews) addNames(p *api.UnpinPreview, namespace string, line api.BulkLine) (key *string, _ error) {
 	all, err := c.state.ClaimsOf(namespace, p.Cid.Cid)
+	if err != nil {
+		return nil, err
+	}
+	if only := claims.OnlyName(all, line.Options.Name); only != "" {
+		otherName := func(claim *api.Claim) bool { return claim.Options.Name != only }
+		named, others := claims.Without(all, otherName), claims.Without(all, func(claim *api.Claim) bool { return !otherName(claim) })
+		p.Pin.PinOptions, _ = api.MergeClaims(named)
+		if left, _ := api.MergeClaims(others); left.Mode.Covers(p.Pin.Mode) {
+			p.KeptBy, p.LastCopy = new(p.Cid), new(false)
+		}
+		p.Protected = p.Pin.Protect
+		return &named[0].ID.Key, nil
+	}
+	if p.Protected {
+		if err := c.leaveNames(p, all, line.Force); err != nil {
+			return nil, err
+		}
+	}
+	c.addOtherNames(p, all, line.Force)
+	return nil, nil
+}
+
+// addOtherNames notes the further names that an unpin of the entire CID removes, and whether that needs force.
+func (c *Previews) addOtherNames(p *api.UnpinPreview, all []api.Claim, force bool) {
 	p.Protected = p.Protected || claims.Ambiguous(all)
 	for _, claim := range claims.Removable(c.state, all, force) {
 		if name := claim.Options.Name; name != "" && name != p.Pin.Name && !slices.Contains(p.OtherNames, name) {
 			p.OtherNames = append(p.OtherNames, name)
 		}
 	}
-	return err
 }
 
 // addTrash notes in a preview until when the trash would keep the pin. key, if set, selects one claim.
@@ -201,13 +225,12 @@ func (c *Previews) addTrash(p *api.UnpinPreview, name string, key *string) error
 }
 
 // leaveNames adapts a preview to an unpin that leaves the claims of IPNS names, if there are any.
-func (c *Previews) leaveNames(p *api.UnpinPreview, namespace string, force bool) error {
-	all, err := c.state.ClaimsOf(cmp.Or(namespace, api.DefaultNamespace), p.Cid.Cid)
+func (c *Previews) leaveNames(p *api.UnpinPreview, all []api.Claim, force bool) error {
 	removed := claims.Removable(c.state, all, force)
 	protected := slices.ContainsFunc(removed, func(claim api.Claim) bool { return claim.Options.Protect })
 	switch {
 	case len(removed) == len(all), !force && (len(removed) == 0 || protected):
-		return err
+		return nil
 	case len(removed) == 0:
 		return claims.NamedError(c.state, all)
 	}

@@ -1,6 +1,7 @@
 package deciding
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -73,7 +74,7 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) (_ []api
 		} else if result := &d.results[i]; result.Err == nil && !lines[i].Unpin {
 			result.Warning = c.withSpreadWarning(result.Warning+" "+c.resultWarning(new(d.request(&lines[i])), &api.PinResult{Pin: result.Pin}), result.Pin)
 		} else if result.Err == nil {
-			result.Warning = c.namedWarning(d.by, result.Pin)
+			result.Warning = cmp.Or(result.Warning, c.namedWarning(d.by, result.Pin))
 		} else if lines[i].Unpin && lines[i].Claim == nil {
 			result.Err = api.AsError(c.explainNamed(d.by, lines[i].Cid, result.Err))
 		}
@@ -198,8 +199,10 @@ func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now t
 	case line.Unpin && line.Revision != 0 && line.Revision != current.Revision:
 		return nil, false, agreement.ErrNothingToDo
 	case line.Unpin:
+		names := unpinNames{given: line.Options.Name}
 		cmd, err = d.c.planUnpin(ctx, api.UnpinRequest{Cid: line.Cid, Claim: line.Claim, RequestID: line.RequestID, Force: line.Force,
-			Revision: line.Revision, Confirm: line.Confirm, By: d.by}, current, now, d.place, &d.counted[i])
+			Revision: line.Revision, Confirm: line.Confirm, By: d.by}, &names, current, now, d.place, &d.counted[i])
+		d.results[i].Warning = names.warning
 		return cmd, false, err
 	}
 	set, err := claims.Load(d.c.deps.State, line.Cid, current)

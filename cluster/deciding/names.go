@@ -1,9 +1,39 @@
 package deciding
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 )
+
+// unpinNames decides which names an unpin of an entire CID removes. One that removes all has no warning, because
+// released clients take any warning to mean that the CID stays, and do not wait.
+type unpinNames struct {
+	given   string // on a bulk line
+	all     bool   // even if they are ambiguous; never for a bulk line, which may come from a listing by name
+	warning string // set if the last choice was the given name alone
+}
+
+// choose returns those of the removable claims that the unpin removes. own are all claims of its namespace on the CID.
+func (n *unpinNames) choose(req api.UnpinRequest, own, removable []api.Claim) ([]api.Claim, error) {
+	if n.warning = ""; req.After != nil || req.Revision != 0 {
+		return removable, nil
+	}
+	if only := claims.OnlyName(own, n.given); only != "" {
+		hasName := func(claim *api.Claim) bool { return claim.Options.Name == only }
+		n.warning = claims.KeptWarning(claims.Without(own, hasName))
+		return claims.Without(removable, func(claim *api.Claim) bool { return !hasName(claim) }), nil
+	}
+	if !n.all && claims.Ambiguous(own) {
+		protected := slices.ContainsFunc(claims.WithoutNames(own), isProtected)
+		return nil, cmp.Or(reduction.AdmitRemoval(req.Cid, req.Force, protected), agreement.ErrNothingToDo)
+	}
+	return removable, nil
+}
 
 // unpinWarning says why the CID of a successful unpin stays in the caller's namespace, if it does.
 func (c *Decider) unpinWarning(req api.UnpinRequest, pin api.Pin) string {

@@ -30,7 +30,7 @@ func (c *Decider) pinBeyondCounters(ctx context.Context, req api.PinRequest, ref
 			return nil, refusal
 		}
 		cmd, err := c.planClaim(ctx, req, set, c.deps.Wall(), placer{c.place, c.members, c.holderStatuses, c.unreadable}, false)
-		if namespace, _ := c.deps.State.Namespace(req.By.In()); err != nil || !spare.admits(namespace, cmd) {
+		if namespace, _ := c.deps.State.Namespace(req.By.In()); err != nil || !spare.admits(namespace, cmd, isPaidFor(set, cmd, c.deps.State.Version())) {
 			return nil, refusal
 		}
 		if cmd.NoQuota = true; len(req.Allocations) == 0 {
@@ -44,12 +44,18 @@ func (c *Decider) pinBeyondCounters(ctx context.Context, req api.PinRequest, ref
 	return result, err
 }
 
-// uncountedFor finds the entries of the trash that stand beside their own pins. For a replacement it adds the request
-// that is to be replaced, and at most max-pins of those that wait for their successors.
+// uncountedFor finds the entries of the trash that stand beside their own pins, and the versions that wait for copies
+// of their successors. For a replacement it adds the request that is to be replaced, and the requests that wait. Of
+// those that wait, it finds at most max-pins in all.
 func (c *Decider) uncountedFor(ctx context.Context, req api.PinRequest) (spare uncounted, err error) {
 	namespace, _ := c.deps.State.Namespace(req.By.In())
+	var waiting uint64
 	if namespace.Quota.MaxPins > 0 {
+		if waiting, err = held.WaitingVersions(c.deps.State, namespace); err != nil {
+			return spare, err
+		}
 		spare.pins, err = held.SharedEntries(ctx, c.deps.State, namespace)
+		spare.pins += waiting
 	}
 	if err != nil || req.Replaces == nil {
 		return spare, err
@@ -64,15 +70,22 @@ func (c *Decider) uncountedFor(ctx context.Context, req api.PinRequest) (spare u
 	}
 	replaced, err := claims.Replaced(c.deps.State)
 	leaving := slices.DeleteFunc(replaced[namespace.Name], func(claim api.Claim) bool { return claim.Fallback })
-	spare.pins += 1 + min(uint64(len(leaving)), namespace.Quota.MaxPins)
+	spare.pins += 1 + min(uint64(len(leaving)), namespace.Quota.MaxPins-waiting)
 	return spare, err
 }
 
 // admits reports whether the quota has room for the new claim that is the subject of cmd.
-func (u uncounted) admits(n api.Namespace, cmd state.ClaimCommand) bool {
+func (u uncounted) admits(n api.Namespace, cmd state.ClaimCommand, paid bool) bool {
 	claim := cmd.Put[len(cmd.Put)-1]
 	left, limited := n.BytesLeft()
 	return (n.Quota.MaxPins == 0 || n.Usage.Pins+n.Trash.Pins < n.Quota.MaxPins+u.pins) &&
 		(n.Quota.MaxPending == 0 || !claim.Pending || n.Usage.Pending < n.Quota.MaxPending+u.pending) &&
-		(!limited || left > 0 && claim.Bytes <= left)
+		(!limited || paid || left > 0 && claim.Bytes <= left)
+}
+
+// isPaidFor reports whether that claim is the target of a name or a follow, for which another claim in set already pays.
+func isPaidFor(set claims.Set, cmd state.ClaimCommand, version uint32) bool {
+	claim := cmd.Put[len(cmd.Put)-1]
+	return claims.IsTarget(claim, version) && !claim.Pending &&
+		slices.ContainsFunc(set.Of(claim.Namespace), func(other api.Claim) bool { return other.Bytes-other.Exempt >= claim.Bytes })
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 )
 
@@ -64,7 +65,28 @@ func (c *Decider) resultWarning(req *api.PinRequest, result *api.PinResult) stri
 			"That needs the scope unpin, and --force if the pin is protected.", req.Cid)
 		rest.Require, rest.Avoid = nil, nil
 	}
-	return strings.TrimSpace(kept + " " + pinWarning(&rest, result))
+	return strings.TrimSpace(kept + " " + pinWarning(&rest, result, func() string {
+		return whereListed(c.otherClaims(req.By.In(), api.ClaimID{Cid: req.Cid, Key: req.Claim}))
+	}))
+}
+
+// otherClaims returns the other claims of a namespace on the CID of id, for a warning. After an error there are none.
+func (c *Decider) otherClaims(namespace string, id api.ClaimID) []api.Claim {
+	all, _ := c.deps.State.ClaimsOf(namespace, id.Cid.Cid)
+	return slices.DeleteFunc(all, func(other api.Claim) bool { return other.ID == id })
+}
+
+// whereListed returns sentences that say where the user finds some claims, each after a space.
+func whereListed(others []api.Claim) (text string) {
+	if slices.ContainsFunc(others, managed.IsSyncVersion) {
+		text += " 'cluster-ctl sync --list --name NAME' lists the versions of a sync."
+	}
+	if slices.ContainsFunc(others, func(other api.Claim) bool {
+		return other.ID.IsRequest() && other.Options.Metadata[managed.SyncNameKey] == ""
+	}) {
+		text += " The Pinning Service API lists its requests."
+	}
+	return text
 }
 
 // keptCopiesWarning says why a claim has higher replication factors than req would have given it, if admitOverwrite
@@ -98,13 +120,13 @@ func (c *Decider) keptCopiesWarning(req *api.PinRequest, result *api.PinResult) 
 }
 
 // pinWarning names the requested options that the resulting pin of the caller's namespace does not have,
-// with the cause and the remedy. It returns "" if there is none.
-func pinWarning(asked *api.PinOptions, result *api.PinResult) string {
+// with the cause and the remedy. It returns "" if there is none. others is whereListed for the namespace's other claims.
+func pinWarning(asked *api.PinOptions, result *api.PinResult, others func() string) string {
 	if result.Claim != nil && result.Claim.Form == api.FormWhole && !asked.InShards() { // its shards are another namespace's
 		whole := *result
 		if whole.Pin.Sharding = nil; result.Pin.IsEverywhere() && result.Pin.RootOnly() {
 			return strings.TrimSpace(fmt.Sprintf("%s is stored in shards, and gets a whole copy on every peer once each has room for one. %s",
-				whole.Pin.Cid, pinWarning(asked, &whole)))
+				whole.Pin.Cid, pinWarning(asked, &whole, others)))
 		}
 		result = &whole
 	}
@@ -124,8 +146,7 @@ func pinWarning(asked *api.PinOptions, result *api.PinResult) string {
 	case asked.PinUpdate.Defined():
 		cause = "pin-update takes them from the other pin; pin it again without pin-update"
 	case result.Pin.Claimed && (result.Claim == nil || len(overridden(asked, &result.Claim.Options)) < len(kept)):
-		cause = "another pin request of this namespace needs more; they apply once it is deleted. " +
-			"The Pinning Service API lists the requests, and 'cluster-ctl pin rm' removes all"
+		cause = "another pin request of this namespace needs more; they apply once it is deleted, as with 'cluster-ctl pin rm'." + others()
 	}
 	return fmt.Sprintf("%s keeps %s. The requested values are not in effect, because %s", result.Pin.Cid, strings.Join(kept, ", "), cause)
 }
@@ -137,13 +158,18 @@ func (c *Decider) supersededWarning(req *api.PinRequest, result *api.PinResult) 
 	if claim == nil || !req.Keep && !claim.ID.IsRequest() {
 		return ""
 	}
-	earlier, err := c.deps.State.ClaimsOf(claim.Namespace, req.Cid.Cid)
-	if earlier = slices.DeleteFunc(earlier, func(other api.Claim) bool { return other.ID == claim.ID || other.ID.IsName() }); err != nil || len(earlier) == 0 {
+	earlier := claims.WithoutNames(c.otherClaims(claim.Namespace, claim.ID))
+	if len(earlier) == 0 {
 		return ""
 	}
 	before, _ := api.MergeClaims(earlier)
+	hidden := maps.Clone(filename.Without(before.Metadata))
+	maps.DeleteFunc(hidden, func(key, _ string) bool {
+		_, shown := now.Metadata[key]
+		return shown || strings.HasPrefix(key, managed.SyncNameKey) // the user did not set those
+	})
 	var changes []string
-	if before.Name != "" && now.Name == "" || len(withoutKeys(filename.Without(before.Metadata), slices.Collect(maps.Keys(now.Metadata))...)) > 0 {
+	if before.Name != "" && now.Name == "" || len(hidden) > 0 {
 		changes = append(changes, "shows only the name and metadata of this request")
 	}
 	if claim.Inherited.Replication && (before.ReplicationFactorMin != now.ReplicationFactorMin || before.ReplicationFactorMax != now.ReplicationFactorMax) {
@@ -152,8 +178,8 @@ func (c *Decider) supersededWarning(req *api.PinRequest, result *api.PinResult) 
 	if len(changes) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The pin of %s %s. Earlier requests keep their own options, and the Pinning Service API lists them.",
-		req.Cid, strings.Join(changes, " and "))
+	return fmt.Sprintf("The pin of %s %s. Earlier requests keep their own options.%s",
+		req.Cid, strings.Join(changes, " and "), whereListed(earlier))
 }
 
 // stillPinned says why the CID of a request that was removed or replaced stays pinned in the caller's

@@ -25,7 +25,6 @@ func resetWarning(req *api.PinRequest, set *claims.Set, cmd *state.ClaimCommand)
 		before, old.Inherited = api.MergeClaims(others)
 		after, _ = api.MergeClaims(append(others, next))
 	}
-	before.Protect = false // only force removes protection, and asks for that
 	// Nobody chose the cluster's defaults, and an erasure code sets its own factors.
 	if old.Inherited.Replication && !reduction.FewerCopies(&after, &before) || next.Form.Code() != "" {
 		before.ReplicationFactorMin, before.ReplicationFactorMax = 0, 0

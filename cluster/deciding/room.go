@@ -41,7 +41,9 @@ func (c *Decider) pinAgain(ctx context.Context, req api.PinRequest, refusal erro
 	}
 	defer done()
 	for range maxRoomAttempts {
-		if !c.makeRoom(ctx, seen, 1) {
+		if changed, err := c.makeRoom(ctx, seen, 1); err != nil {
+			return api.PinResult{}, err
+		} else if !changed {
 			break
 		}
 		if result, refusal = c.decidePin(ctx, req); api.CodeOf(refusal) != api.CodeOverQuota {
@@ -71,7 +73,18 @@ func (c *Decider) bulkWithRoom(ctx context.Context, lines []api.BulkLine) ([]api
 			refused, positions = append(refused, lines[i]), append(positions, i)
 		}
 	}
-	if seen, _ := c.deps.State.Namespace(lines[0].By.In()); len(refused) == 0 || !c.makeRoom(ctx, seen, uint64(len(refused))) {
+	if len(refused) == 0 {
+		return results, nil
+	}
+	seen, _ := c.deps.State.Namespace(lines[0].By.In())
+	waiting, err := held.WaitingVersions(c.deps.State, seen) // only a single pin can be committed beside these
+	c.logNoRoom(ctx, err)
+	if changed, err := c.makeRoom(ctx, seen, uint64(len(refused))+waiting); err != nil {
+		for _, i := range positions {
+			results[i].Err = api.AsError(err)
+		}
+		return results, nil
+	} else if !changed {
 		return results, nil
 	}
 	refused[0].By = lines[0].By
@@ -90,13 +103,19 @@ func (c *Decider) allowance() allowance.Allowance {
 }
 
 // makeRoom frees what it can for more claims of a namespace, as it was seen after a refusal. It reports whether the
-// usage has changed since, so that the write is worth repeating.
-func (c *Decider) makeRoom(ctx context.Context, seen api.Namespace, more uint64) bool {
-	c.logNoRoom(ctx, c.allowance().Apply(ctx, seen.Name))
+// usage has changed since, so that the write is worth repeating. It fails if the leader could not commit, because the
+// refusal would then be wrong, and clients do not repeat it.
+func (c *Decider) makeRoom(ctx context.Context, seen api.Namespace, more uint64) (changed bool, _ error) {
+	applied := c.allowance().Apply(ctx, seen.Name)
 	waited, _ := c.deps.State.Namespace(seen.Name)
-	c.logNoRoom(ctx, c.evict(ctx, seen.Name, more))
+	for _, err := range []error{applied, c.evict(ctx, seen.Name, more)} {
+		if code := api.CodeOf(err); code == api.CodeNoLeader || code == api.CodeUnavailable || code == api.CodeUnknownOutcome {
+			return false, api.Errorf(api.CodeNoLeader, "the leader could not free the quota that superseded pins use, so nothing was pinned; try again: %v", err)
+		}
+		c.logNoRoom(ctx, err)
+	}
 	now, _ := c.deps.State.Namespace(seen.Name)
-	return now.Usage != waited.Usage || now.Usage != seen.Usage
+	return now.Usage != waited.Usage || now.Usage != seen.Usage, nil
 }
 
 // logNoRoom logs a failure that the caller's write does not depend on. A later write or the housekeeping tries again.
@@ -109,11 +128,15 @@ func (c *Decider) logNoRoom(ctx context.Context, err error) {
 // evict removes superseded claims until max-pins and max-pending have room for more: requests that never got their
 // content, and then the earlier targets of names that expire first. It removes no target if that could not suffice.
 func (c *Decider) evict(ctx context.Context, name string, more uint64) error {
+	namespace, _ := c.deps.State.Namespace(name)
+	spare, err := c.uncountedFor(ctx, api.PinRequest{By: api.Caller{Namespace: name}})
+	if err != nil {
+		return err
+	}
 	lacks := func() (pins, pending bool) {
 		n, _ := c.deps.State.Namespace(name)
-		return n.Quota.MaxPins > 0 && n.Usage.Pins+n.Trash.Pins+more > n.Quota.MaxPins, n.Quota.MaxPending > 0 && n.Usage.Pending+more > n.Quota.MaxPending
+		return n.Quota.MaxPins > 0 && n.Usage.Pins+n.Trash.Pins+more > n.Quota.MaxPins+spare.pins, n.Quota.MaxPending > 0 && n.Usage.Pending+more > n.Quota.MaxPending
 	}
-	namespace, _ := c.deps.State.Namespace(name)
 	left, limited := namespace.BytesLeft()
 	if pins, pending := lacks(); !pins && !pending || limited && left == 0 {
 		return nil
@@ -126,9 +149,13 @@ func (c *Decider) evict(ctx context.Context, name string, more uint64) error {
 	if err != nil {
 		return err
 	}
+	waiting, err := held.WaitingVersions(c.deps.State, namespace)
+	if err != nil {
+		return err
+	}
 	slices.Reverse(targets)
 	candidates := slices.DeleteFunc(replaced[name], func(claim api.Claim) bool { return !isSupersededRequest(claim) })
-	if limit := namespace.Quota.MaxPins; limit == 0 || namespace.Usage.Pins <= limit+uint64(len(candidates)+len(targets)) {
+	if limit := namespace.Quota.MaxPins; limit == 0 || namespace.Usage.Pins <= limit+waiting+uint64(len(candidates)+len(targets)) {
 		candidates = append(candidates, targets...)
 	}
 	for _, claim := range candidates {

@@ -2,8 +2,10 @@ package deciding
 
 import (
 	"context"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 )
 
 // afterReplacement frees the quota of the claims on a CID that were just marked as replaced.
@@ -24,4 +26,16 @@ func (c *Decider) afterReplacement(ctx context.Context, req api.UnpinRequest) er
 		}
 	}
 	return err
+}
+
+// afterRetirement keeps the retired versions within the allowance, if an unpin has added one.
+func (c *Decider) afterRetirement(ctx context.Context, req api.UnpinRequest) error {
+	if req.Claim == nil || c.retention(req.By.In()) == 0 {
+		return nil
+	}
+	entries, err := c.deps.State.ClaimsOf(trash.Of(req.By.In()), req.Cid.Cid)
+	if !slices.ContainsFunc(entries, trash.IsRetired) {
+		return err
+	}
+	return c.allowance().Apply(ctx, req.By.In())
 }

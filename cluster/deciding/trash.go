@@ -8,6 +8,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/held"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -19,6 +21,7 @@ type removal struct {
 	claims  []api.Claim
 	by      api.Caller
 	action  string // for the audit log
+	byKey   bool   // an unpin has named the claim
 	force   bool   // remove them even if the trash must keep them and cannot
 	now     time.Time
 	holders func(context.Context, api.Pin) api.GlobalPinInfo
@@ -62,7 +65,7 @@ func (c *Decider) trashEntries(ctx context.Context, r removal) (entries []api.Cl
 		if !stored {
 			continue
 		}
-		entry := r.set.Merged(trash.Hide(claim, c.creation.next(r.now), r.now.Add(retention), r.by.Principal()))
+		entry := r.set.Merged(c.newEntry(r, claim, r.now.Add(retention)))
 		if !entry.Pending || c.deps.State.Version() >= api.PendingTrashSince {
 			entries = append(entries, entry)
 		} else if !r.force {
@@ -71,6 +74,20 @@ func (c *Decider) trashEntries(ctx context.Context, r removal) (entries []api.Cl
 		}
 	}
 	return entries, nil
+}
+
+// newEntry returns the entry of the trash for a claim. A retired version is exempt from the start, so that it is never
+// in the way of the next deploy. The caller then evicts what exceeds the allowance.
+func (c *Decider) newEntry(r removal, claim api.Claim, until time.Time) api.Claim {
+	namespace, _ := c.deps.State.Namespace(claim.Namespace)
+	superseded := r.action == claims.ActionReplaced || r.byKey && claim.Options.Metadata[managed.SyncHeldBackKey] != ""
+	if !superseded || !held.Retires(namespace, claim) {
+		return trash.Hide(claim, c.creation.next(r.now), until, r.by.Principal())
+	}
+	if namespace.Quota.MaxBytes > 0 {
+		claim.Exempt = claim.Bytes
+	}
+	return trash.Retire(claim, c.creation.next(r.now), until)
 }
 
 // measured returns claim with its size, and false if the cluster is known never to have had its content. The

@@ -148,7 +148,7 @@ func (t TrashChanger) planRestore(by api.Caller, set claims.Set, ref ops.TrashRe
 	claim := chargeAs(trash.Original(entry), entry)
 	claims.CapReplication(&claim.Options, namespace.Quota)
 	cmd = set.Change([]api.Claim{claim}, []api.Claim{entry}, c.members, c.deps.Wall())
-	cmd.Action, cmd.By = actionRestore, by
+	cmd.Action, cmd.By, cmd.NoQuota = actionRestore, by, trash.IsRetired(entry) // no quota refuses a restore
 	return cmd, nil
 }
 

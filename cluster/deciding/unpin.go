@@ -1,7 +1,6 @@
 package deciding
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/tracing/span"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/held"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -21,7 +21,7 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinRes
 	defer func() { decision.End(err) }()
 	decision.SetCid(req.Cid)
 	defer c.bulkThrottle.beginSingle()()
-	counted := false
+	counted, names := false, unpinNames{all: req.Force}
 	defer func() {
 		if counted {
 			c.Unpins.release(req.By, 1)
@@ -32,16 +32,12 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinRes
 		if err != nil {
 			return nil, err
 		}
-		plan := c.planUnpin
-		if req.Force {
-			plan = c.planUnpinOfAnyName
-		}
-		return plan(ctx, req, current, c.deps.Wall(), placer{holders: c.holderStatuses}, &counted)
+		return c.planUnpin(ctx, req, &names, current, c.deps.Wall(), placer{holders: c.holderStatuses}, &counted)
 	})
 	if errors.Is(err, agreement.ErrNothingToDo) {
 		result, err = c.unchanged(ctx, req)
 	} else if err == nil {
-		c.logNoRoom(ctx, c.afterReplacement(ctx, req))
+		c.logNoRoom(ctx, errors.Join(c.afterReplacement(ctx, req), c.afterRetirement(ctx, req)))
 	}
 	if err == nil {
 		result.Warning = c.unpinWarning(req, result.Pin)
@@ -51,27 +47,10 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinRes
 	return result, err
 }
 
-// planUnpin is planUnpinOfAnyName, but leaves a CID with several names unless the request says which claim it
-// means. That holds for a forced line of a bulk write too, since such lines come from listings.
-func (c *Decider) planUnpin(ctx context.Context, req api.UnpinRequest, current api.Pin, now time.Time, by placer,
-	counted *bool) (agreement.Command, error) {
-	if current.Claimed && req.Claim == nil && req.After == nil && req.Revision == 0 {
-		own, err := c.deps.State.ClaimsOf(req.By.In(), req.Cid.Cid)
-		if err != nil {
-			return nil, err
-		}
-		if claims.Ambiguous(own) {
-			protected := slices.ContainsFunc(claims.WithoutNames(own), isProtected)
-			return nil, cmp.Or(reduction.AdmitRemoval(req.Cid, req.Force, protected), agreement.ErrNothingToDo)
-		}
-	}
-	return c.planUnpinOfAnyName(ctx, req, current, now, by, counted)
-}
-
-// planUnpinOfAnyName returns the command that removes the caller's claims on a CID or, with req.After, marks them for removal
+// planUnpin returns the command that removes the caller's claims on a CID or, with req.After, marks them for removal
 // once that replacement is pinned. There is one even if nothing is pinned, because the request may be a retry, whose
 // result the log remembers. An unpin may be decided several times; counted records whether the guard has counted it.
-func (c *Decider) planUnpinOfAnyName(ctx context.Context, req api.UnpinRequest, current api.Pin, now time.Time, by placer,
+func (c *Decider) planUnpin(ctx context.Context, req api.UnpinRequest, names *unpinNames, current api.Pin, now time.Time, by placer,
 	counted *bool) (agreement.Command, error) {
 	if err := checkMFSScope(req.By, current); err != nil {
 		return nil, err
@@ -93,7 +72,9 @@ func (c *Decider) planUnpinOfAnyName(ctx context.Context, req api.UnpinRequest, 
 		return req.Claim != nil && claim.ID.Key != key || req.After != nil && claim.ID == *req.After
 	})
 	if req.Claim == nil {
-		selected = claims.Removable(c.deps.State, selected, req.Force)
+		if selected, err = names.choose(req, own, claims.Removable(c.deps.State, selected, req.Force)); err != nil {
+			return nil, err
+		}
 	}
 	if req.Withdraw && req.After != nil {
 		return c.planWithdrawal(req, set, selected, now)
@@ -118,7 +99,8 @@ func (c *Decider) planUnpinOfAnyName(ctx context.Context, req api.UnpinRequest, 
 	case req.After != nil:
 		return c.planReplace(req, set, selected, now)
 	default:
-		cmd, err = c.planRemoval(ctx, removal{set: set, claims: selected, action: actionUnpin, by: req.By, force: req.Force, now: now, holders: by.holders})
+		cmd, err = c.planRemoval(ctx, removal{set: set, claims: selected, action: actionUnpin, by: req.By, force: req.Force, byKey: req.Claim != nil,
+			now: now, holders: by.holders})
 	}
 	cmd.Action, cmd.By, cmd.RequestID = actionUnpin, req.By, req.RequestID
 	if cmd.Pin != nil {
@@ -149,6 +131,8 @@ func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action strin
 			return false, err
 		}
 	}
+	namespace, _ := c.deps.State.Namespace(claim.Namespace)
+	retires := action == claims.ActionReplaced && held.Retires(namespace, claim)
 	_, err = c.Decide(ctx, claim.ID.Cid, func(ctx context.Context) (agreement.Command, error) {
 		set, err := claims.Read(c.deps.State, claim.ID.Cid)
 		if err != nil {
@@ -168,6 +152,9 @@ func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action strin
 	})
 	if errors.Is(err, agreement.ErrNothingToDo) {
 		return false, nil
+	}
+	if err == nil && retires {
+		c.logNoRoom(ctx, c.allowance().Apply(ctx, claim.Namespace))
 	}
 	return err == nil, err
 }

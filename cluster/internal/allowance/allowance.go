@@ -3,6 +3,7 @@ package allowance
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -42,18 +43,18 @@ func (a Allowance) ApplyAll(ctx context.Context) (failure error) {
 		return err
 	}
 	for _, namespace := range a.State.Namespaces() {
-		if namespace.Quota.MaxBytes > 0 && namespace.Usage.Pins > 0 && ctx.Err() == nil {
+		if hasAllowance(namespace) && namespace.Usage.Pins+namespace.Trash.Pins > 0 && ctx.Err() == nil {
 			failure = errors.Join(failure, a.apply(ctx, namespace, replaced[namespace.Name]))
 		}
 	}
 	return failure
 }
 
-// Apply exempts the versions that fit into the allowance of a namespace, and evicts the earlier targets that do not.
-// A namespace without max-bytes has no allowance: its bill is the only bound.
+// Apply exempts the versions that fit into the allowance of a namespace, and evicts the earlier targets and
+// retired versions that do not. A namespace without max-bytes pays for them instead.
 func (a Allowance) Apply(ctx context.Context, name string) error {
 	namespace, _ := a.State.Namespace(name)
-	if namespace.Quota.MaxBytes == 0 {
+	if !hasAllowance(namespace) {
 		return nil
 	}
 	replaced, err := claims.Replaced(a.State)
@@ -63,8 +64,16 @@ func (a Allowance) Apply(ctx context.Context, name string) error {
 	return a.apply(ctx, namespace, replaced[name])
 }
 
+func hasAllowance(namespace api.Namespace) bool {
+	return namespace.Quota.MaxBytes > 0 || namespace.Quota.MaxPins > 0 && namespace.Trash.Pins > 0
+}
+
 // apply serves the replaced claims first, because they cannot be evicted (INV-REPLACE).
 func (a Allowance) apply(ctx context.Context, namespace api.Namespace, replaced []api.Claim) error {
+	first, others, err := a.trimRetired(ctx, namespace)
+	if err != nil || namespace.Quota.MaxBytes == 0 {
+		return err
+	}
 	exempt, left, err := a.chooseReplaced(namespace, replaced)
 	if err != nil {
 		return err
@@ -73,16 +82,16 @@ func (a Allowance) apply(ctx context.Context, namespace api.Namespace, replaced 
 	if err != nil {
 		return err
 	}
-	counted := map[api.Cid]bool{} // several names may have had one target
-	for _, target := range targets {
+	counted := map[api.Cid]bool{} // several names may have had one target, which may also be a retired version
+	for _, claim := range slices.Concat(first, targets, others) {
 		switch {
-		case target.Pending:
-		case counted[target.ID.Cid]:
-			exempt = append(exempt, target)
-		case target.Bytes <= left:
-			exempt, left, counted[target.ID.Cid] = append(exempt, target), left-target.Bytes, true
+		case claim.Pending:
+		case counted[claim.ID.Cid]:
+			exempt = append(exempt, claim)
+		case claim.Bytes <= left:
+			exempt, left, counted[claim.ID.Cid] = append(exempt, claim), left-claim.Bytes, true
 		default:
-			if _, err := a.Claims.RemoveClaim(ctx, target, claims.ActionEvicted); err != nil {
+			if _, err := a.Claims.RemoveClaim(ctx, claim, claims.ActionEvicted); err != nil {
 				return err
 			}
 		}
@@ -95,6 +104,21 @@ func (a Allowance) apply(ctx context.Context, namespace api.Namespace, replaced 
 	return nil
 }
 
+// trimRetired evicts the retired versions beyond max-pins, and returns the rest as held.RetiredVersions does.
+func (a Allowance) trimRetired(ctx context.Context, namespace api.Namespace) (first, others []api.Claim, err error) {
+	first, others, err = held.RetiredVersions(ctx, a.State, namespace)
+	for limit := namespace.Quota.MaxPins; err == nil && limit > 0 && uint64(len(first)+len(others)) > limit; {
+		var last api.Claim
+		if len(others) > 0 {
+			others, last = others[:len(others)-1], others[len(others)-1]
+		} else {
+			first, last = first[:len(first)-1], first[len(first)-1]
+		}
+		_, err = a.Claims.RemoveClaim(ctx, last, claims.ActionEvicted)
+	}
+	return first, others, err
+}
+
 // chooseReplaced returns the replaced claims to exempt, and what is then left of the allowance. Most are gone in a
 // moment, so one is worth a write only if the quota has no room for another of its size.
 func (a Allowance) chooseReplaced(namespace api.Namespace, replaced []api.Claim) (exempt []api.Claim, left uint64, _ error) {
@@ -104,7 +128,7 @@ func (a Allowance) chooseReplaced(namespace api.Namespace, replaced []api.Claim)
 	}
 	room, _ := namespace.BytesLeft()
 	for _, claim := range replaced {
-		trashed := trash.Retention(namespace) > 0 && claims.Restorable(claim, true) // its entry will be charged
+		trashed := trash.Retention(namespace) > 0 && claims.Restorable(claim, true) && !held.Retires(namespace, claim) // its entry will be charged
 		if claim.Pending || claim.Exempt > 0 || claim.Bytes <= room || claim.Bytes > left || trashed {
 			continue
 		}

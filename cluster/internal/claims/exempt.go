@@ -10,12 +10,12 @@ import (
 )
 
 // ActionEvicted is the audit action, and the reason in the event, with which the leader removes the earlier target
-// of a name for lack of room.
+// of a name, or a retired version in a trash, for lack of room.
 const ActionEvicted = "evicted"
 
 // MayBeExempt reports whether only the cluster holds on to a complete claim. An exemption ends when that does.
 func MayBeExempt(claim api.Claim) bool {
-	return !claim.Pending && (held.IsEarlierTarget(claim) || claim.ReplacedBy.Defined())
+	return !claim.Pending && (held.IsEarlierTarget(claim) || claim.ReplacedBy.Defined() || trash.IsRetired(claim))
 }
 
 // Replaced returns the replaced claims by their namespace.
@@ -56,7 +56,7 @@ func (s Set) withExemptions(put, remove []api.Claim) []api.Claim {
 	var affected []api.Claim
 	for _, entry := range next.Claims {
 		owner := trash.Owner(entry.Namespace)
-		if !inTrash(entry) || entry.Pending || owner == api.DefaultNamespace {
+		if !inTrash(entry) || entry.Pending || owner == api.DefaultNamespace || MayBeExempt(entry) && entry.Exempt == entry.Bytes {
 			continue
 		}
 		payer, _ := next.Find(owner, entry.ID.Key)

@@ -39,6 +39,20 @@ func Ambiguous(own []api.Claim) bool {
 	return slices.ContainsFunc(own, isVersion) && len(namesOf(own)) > 1
 }
 
+// OnlyName returns the name that a bulk line gives for a CID if its unpin leaves the other names, and else "". The
+// name in a listing of all pins is the newest, and stands for all unless the claims are Ambiguous. Any other comes
+// from a listing by name.
+func OnlyName(own []api.Claim, name string) string {
+	if name == "" || len(own) < 2 {
+		return ""
+	}
+	names := namesOf(current(own))
+	if newest, _ := api.MergeClaims(own); len(names) > 1 && slices.Contains(names, name) && (newest.Name != name || Ambiguous(own)) {
+		return name
+	}
+	return ""
+}
+
 // AmbiguousWarning is the warning for an unpin that has removed nothing, because the claims are Ambiguous.
 func AmbiguousWarning(own []api.Claim) string {
 	return KeptWarning(own) + "; remove each name with 'cluster-ctl pin rm --name NAME' of release 0.5 or later, or all with 'cluster-ctl pin rm --force CID' " +

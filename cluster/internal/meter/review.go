@@ -2,6 +2,7 @@ package meter
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -71,11 +72,32 @@ func (m *Meter) reviewNext(ctx context.Context) error {
 			break
 		}
 	}
-	err := m.lowerCharges(ctx, charged)
+	err := errors.Join(m.endExemptions(ctx, charged), m.lowerCharges(ctx, charged))
 	if m.review.unsettled = m.review.unsettled || err != nil; read < reviewBudget {
 		m.review = m.review.next()
 	}
 	return err
+}
+
+// endExemptions charges the claims that a leader of release 0.5 has kept for good without ending their exemption.
+func (m *Meter) endExemptions(ctx context.Context, charged []api.Claim) error {
+	var commands [][]byte
+	for _, claim := range charged {
+		if claim.Exempt == 0 || claim.Trashed != nil || claims.MayBeExempt(claim) {
+			continue
+		}
+		m.review.unsettled = true
+		set, err := claims.Read(m.State, claim.ID.Cid)
+		if err != nil {
+			return err
+		}
+		if current, exists := set.Find(claim.Namespace, claim.ID.Key); exists {
+			cmd := set.Change([]api.Claim{current}, nil, m.Members, m.Wall())
+			cmd.NoQuota = true
+			commands = append(commands, cmd.Encode())
+		}
+	}
+	return m.commit(ctx, commands)
 }
 
 // lowerCharges commits the measured sizes of the claims that are charged more.

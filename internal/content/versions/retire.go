@@ -7,16 +7,19 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/held"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // removalWait is how long retire waits for the leader, so that the next command finds one pin of that name, and its quota free.
 const removalWait = 2 * time.Second
 
-// retire has the versions beyond r.Keep replaced by the newest (INV-REPLACE).
+// retire has the versions beyond r.Keep replaced by the newest, or by the published target (INV-REPLACE).
 func (s Service) retire(ctx context.Context, r api.SyncRetention) (out []api.SyncVersion, _ error) {
-	versions, _, err := s.claims(ctx, r.Name)
+	versions, parts, err := s.claims(ctx, r.Name)
 	versions = slices.DeleteFunc(versions, func(v api.Claim) bool { return v.ReplacedBy.Defined() })
 	if err != nil || len(versions) == 0 {
 		return nil, err
@@ -24,14 +27,20 @@ func (s Service) retire(ctx context.Context, r api.SyncRetention) (out []api.Syn
 	if c := versions[0].ID.Cid; r.Newest.Defined() && c != r.Newest {
 		return nil, api.Errorf(api.CodeConflict, "the newest version of %q is %s, not %s, so none was retired", r.Name, c, r.Newest)
 	}
-	surplus, err := s.surplus(ctx, versions[1:], r.Keep-1)
+	var surplus []api.Claim
+	successor := versions[0]
+	if r.Published.Defined() {
+		successor, surplus, err = s.unpublished(ctx, r, versions, parts)
+	} else {
+		surplus, err = s.surplus(ctx, versions[1:], r.Keep-1)
+	}
 	if err != nil {
 		return nil, err
 	}
-	newest, retired := versions[0], map[api.Cid]api.Claim{}
+	retired := map[api.Cid]api.Claim{}
 	var awaited []api.Cid
 	for _, old := range surplus {
-		outcome, err := s.replace(ctx, old, newest, r.Force)
+		outcome, err := s.replace(ctx, old, successor, r.Force)
 		if errors.Is(err, api.ErrNotFound) {
 			continue
 		}
@@ -48,7 +57,7 @@ func (s Service) retire(ctx context.Context, r api.SyncRetention) (out []api.Syn
 	return out, nil
 }
 
-// surplus returns the versions after the first keep that have a complete copy. One without a copy
+// surplus returns the versions after the first keep that have a complete copy and were not held back. Any other
 // is of no use for a rollback, so it must not displace an older one.
 func (s Service) surplus(ctx context.Context, older []api.Claim, keep int) ([]api.Claim, error) {
 	for ; keep > 0 && len(older) > 0; older = older[1:] {
@@ -56,18 +65,34 @@ func (s Service) surplus(ctx context.Context, older []api.Claim, keep int) ([]ap
 		if err != nil {
 			return nil, err
 		}
-		if copies.In(info).HasCopy() {
+		if copies.In(info).HasCopy() && older[0].Options.Metadata[managed.SyncHeldBackKey] == "" {
 			keep--
 		}
 	}
 	return older, nil
 }
 
+// unpublished returns the claim of a name on r.Published, and the versions that are to make room for the next one. They
+// are among those that would go once that is stored. A rollback, a restore or a sync that was killed leaves them.
+func (s Service) unpublished(ctx context.Context, r api.SyncRetention, versions, parts []api.Claim) (target api.Claim, surplus []api.Claim, _ error) {
+	claims, err := s.Pinset.ClaimsOf(caller.Of(ctx).In(), r.Published.Cid)
+	at := slices.IndexFunc(claims, func(c api.Claim) bool { return c.ID.IsName() && !c.Pending && !held.IsEarlierTarget(c) })
+	if err != nil || at < 0 || s.checkQuota(ctx, r.Size, parts) == nil {
+		return target, nil, err
+	}
+	surplus, err = s.surplus(ctx, versions, r.Keep-1)
+	surplus = slices.DeleteFunc(surplus, func(v api.Claim) bool { return v.ID.Cid == r.Published || v.Options.Protect && !r.Force })
+	if err != nil || s.checkQuota(ctx, r.Size, slices.Concat(parts, surplus)) != nil {
+		return target, nil, err
+	}
+	return claims[at], surplus, nil
+}
+
 func (s Service) replace(ctx context.Context, old, next api.Claim, force bool) (outcome replace.Outcome, _ error) {
 	err := s.change(ctx, old, func(pin api.Pin) error {
 		successor, err := s.pinOf(next)
 		if err == nil {
-			outcome, err = replace.Retire(ctx, s.Cluster, replace.Request{Old: pin, Next: successor, Claim: &old.ID.Key, Force: force})
+			outcome, err = replace.Retire(ctx, s.Cluster, replace.Request{Old: pin, Next: successor, Claim: &old.ID.Key, NextKey: next.ID.Key, Force: force})
 		}
 		return err
 	})

@@ -39,6 +39,7 @@ type Pinset interface {
 	Version() uint32
 	Namespace(name string) (api.Namespace, bool)
 	NewestClaims(context.Context, api.PinFilter) iter.Seq2[api.Claim, error]
+	ReplacedClaims() iter.Seq2[api.Claim, error]
 }
 
 // Adder imports uploads; see adder.Adder.

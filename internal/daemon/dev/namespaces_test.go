@@ -33,7 +33,7 @@ func TestNamespaces(t *testing.T) {
 		{"shared CID", testSharedCid}, {"foreign CID", testForeignCid}, {"own limits", testOwnLimits}, {"change feed", testChangeFeed},
 		{"proxy", testProxy}, {"management", testManagement}, {"requests", testRequests}, {"replace", testReplace},
 		{"request pages", testRequestPages}, {"request quota and scopes", testRequestLimits}, {"default requests", testDefaultRequests},
-		{"replace absent", testReplaceAbsent},
+		{"replace absent", testReplaceAbsent}, {"listed names", testUnpinListedNames},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, peers) })
 	}

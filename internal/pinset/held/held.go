@@ -19,6 +19,7 @@ const maxEntries = 10_000
 // Pinset reads this peer's replica.
 type Pinset interface {
 	NewestClaims(context.Context, api.PinFilter) iter.Seq2[api.Claim, error]
+	ReplacedClaims() iter.Seq2[api.Claim, error]
 }
 
 // IsEarlierTarget reports whether a claim keeps its content only for IPNS records that may still be cached.
@@ -42,7 +43,7 @@ func EarlierTargets(ctx context.Context, pinset Pinset, namespace string) (targe
 	return targets, nil
 }
 
-// SharedEntries counts the entries of a namespace's trash that stand beside the pin which left them.
+// SharedEntries counts the entries of a namespace's trash that stand beside the pin which left them, or are retired versions.
 func SharedEntries(ctx context.Context, pinset Pinset, namespace api.Namespace) (count uint64, _ error) {
 	if namespace.Trash.Pins == 0 {
 		return 0, nil
@@ -51,11 +52,25 @@ func SharedEntries(ctx context.Context, pinset Pinset, namespace api.Namespace) 
 		if err != nil {
 			return 0, err
 		}
-		if entry.Exempt > 0 {
+		if entry.Exempt > 0 || trash.IsRetired(entry) {
 			count++
 		}
 	}
 	return count, nil
+}
+
+// WaitingVersions counts those that stay until their successor has enough copies. They cannot be evicted, so at most
+// another max-pins of them are left out of that limit.
+func WaitingVersions(pinset Pinset, namespace api.Namespace) (count uint64, _ error) {
+	for claim, err := range pinset.ReplacedClaims() {
+		if err != nil {
+			return 0, err
+		}
+		if claim.Namespace == namespace.Name && claim.Fallback {
+			count++
+		}
+	}
+	return min(count, namespace.Quota.MaxPins), nil
 }
 
 // FitsPin reports whether the leader can make room for another pin in a namespace, given how many pins and entries
@@ -69,6 +84,10 @@ func FitsPin(ctx context.Context, pinset Pinset, namespace api.Namespace, used u
 	if err != nil {
 		return false, err
 	}
+	waiting, err := WaitingVersions(pinset, namespace)
+	if err != nil {
+		return false, err
+	}
 	shared, err := SharedEntries(ctx, pinset, namespace)
-	return used < limit+uint64(len(targets))+shared, err
+	return used < limit+uint64(len(targets))+waiting+shared, err
 }

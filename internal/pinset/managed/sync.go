@@ -10,6 +10,10 @@ import (
 // SyncNameKey is the metadata key of the name to which a claim of a sync belongs.
 const SyncNameKey = "holdfast-sync"
 
+// SyncHeldBackKey is the metadata key with which a client marks a version that it stored despite a doubt. Peers
+// reserve the keys that begin with SyncNameKey.
+const SyncHeldBackKey = "holdfast-held-back"
+
 // SyncVersionKey returns the key of the claims on the versions of a name. It has the form of a pin request's key, so
 // that a version goes to the trash and can be unpinned alone.
 func SyncVersionKey(name string) string {

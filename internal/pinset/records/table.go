@@ -44,6 +44,7 @@ type Pinset interface {
 	Get(cid.Cid) (api.Pin, bool, error)
 	ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error)
 	NewestClaims(context.Context, api.PinFilter) iter.Seq2[api.Claim, error]
+	ReplacedClaims() iter.Seq2[api.Claim, error]
 }
 
 // Table holds the records of all kinds.

@@ -10,6 +10,9 @@ import (
 // suffix makes a name that api.ValidateNamespace refuses, so no request can act in it. It is stored.
 const suffix = "/trash"
 
+// byRetirement stands for the principal in the entry of a version that a sync has retired under a quota. It is stored.
+const byRetirement = "(retired)"
+
 // Of returns the name of the hidden namespace that holds the trash of namespace.
 func Of(namespace string) string { return namespace + suffix }
 
@@ -35,6 +38,14 @@ func Hide(claim api.Claim, at, until time.Time, by string) api.Claim {
 	return claim
 }
 
+// Retire is Hide for a version that a newer one has replaced. Its entry may be evicted to keep within a quota.
+func Retire(claim api.Claim, at, until time.Time) api.Claim {
+	return Hide(claim, at, until, byRetirement)
+}
+
+// IsRetired reports whether a claim is a result of Retire.
+func IsRetired(claim api.Claim) bool { return claim.Trashed != nil && claim.Trashed.By == byRetirement }
+
 // Original undoes Hide. It returns a claim that is not in a trash unchanged.
 func Original(entry api.Claim) api.Claim {
 	if was := entry.Trashed; was != nil {
@@ -45,9 +56,12 @@ func Original(entry api.Claim) api.Claim {
 
 // Describe returns a result of Hide as users see it.
 func Describe(entry api.Claim) api.TrashEntry {
-	claim := Original(entry)
+	claim, by := Original(entry), entry.Trashed.By
+	if IsRetired(entry) {
+		by = ""
+	}
 	return api.TrashEntry{Cid: claim.ID.Cid, Key: claim.ID.Key, Options: claim.Options, Created: claim.Created, Bytes: claim.Bytes,
-		Trashed: entry.Created, TrashedBy: entry.Trashed.By, Until: entry.Options.ExpireAt, Pending: entry.Pending}
+		Trashed: entry.Created, TrashedBy: by, Until: entry.Options.ExpireAt, Pending: entry.Pending}
 }
 
 // Keeps reports whether claim keeps all that entry does, for at least as long.
@@ -73,6 +87,11 @@ func Merge(old, next api.Claim) api.Claim {
 	}
 	if other.Created.After(kept.Created) {
 		kept.Created, was.By = other.Created, other.Trashed.By
+	}
+	if IsRetired(old) != IsRetired(next) { // what was unpinned is never evicted
+		if was.By = old.Trashed.By; IsRetired(old) {
+			was.By = next.Trashed.By
+		}
 	}
 	if kept.Pending { // what was complete stays charged, so that the holders keep it under any limit
 		kept.Bytes = max(kept.Bytes, other.Bytes)

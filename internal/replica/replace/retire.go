@@ -1,6 +1,7 @@
 package replace
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -24,6 +25,7 @@ type Cluster interface {
 type Request struct {
 	Old, Next api.Pin
 	Claim     *string // the key of both claims; nil means all claims on Old, and the primary one on Next
+	NextKey   string  // if set, the key of the claim on Next instead of Claim
 	Force     bool    // retire Old even if it is protected
 
 	// series means that more versions follow. Below api.FallbackSince they would accumulate while a member is down.
@@ -42,7 +44,7 @@ func (r Request) record() api.UnpinRequest {
 	req := r.unpin()
 	req.After, req.Fallback = &api.ClaimID{Cid: r.Next.Cid}, true
 	if r.Claim != nil {
-		req.After.Key = *r.Claim
+		req.After.Key = cmp.Or(r.NextKey, *r.Claim)
 	}
 	return req
 }
