@@ -1760,6 +1760,8 @@ paths:
                       - keep
                       - force
                       - newest
+                      - published
+                      - size
                       - namespace
                     path: /sync/retire
                   - method: DELETE
@@ -9469,6 +9471,16 @@ paths:
           name: newest
           schema:
             type: string
+        - description: the target of an owned name, which stays; `keep` then counts a version that is yet to come, and others go only if that makes room for it in the quota
+          in: query
+          name: published
+          schema:
+            type: string
+        - description: with `published`, the bytes of the next version
+          in: query
+          name: size
+          schema:
+            type: string
         - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
           in: query
           name: namespace
@@ -15304,6 +15316,9 @@ components:
           description: entries that were restored or purged
           minimum: 0
           type: integer
+        warning:
+          description: says that the namespace is over its quota after a restore
+          type: string
       required:
         - pins
         - bytes

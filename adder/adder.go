@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/adderseam"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
@@ -203,6 +204,9 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	}
 	if plan.car {
 		out.roots = describeParts(out.roots, params)
+	}
+	if last := len(out.roots) - 1; last >= 0 {
+		out.roots[last].Warning = strings.TrimSpace(ops.AddWarning(params) + " " + out.roots[last].Warning)
 	}
 	return out.release()
 }

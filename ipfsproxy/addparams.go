@@ -20,6 +20,9 @@ import (
 // maxInlineSize is Kubo's limit on the data in an identity CID, in bytes.
 const maxInlineSize = 128
 
+// defaultInlineLimit is Kubo's default of the option inline-limit, in bytes.
+const defaultInlineLimit = 32
+
 // addParams parses the DAG and pin options of add. Errors use Kubo's texts.
 func (c *call) addParams(now time.Time, set importSettings) (api.AddParams, error) {
 	params := api.NewAddParams()
@@ -103,7 +106,7 @@ func (c *call) pinParams(params *api.AddParams) error {
 
 // unixfsParams parses the options that shape the UnixFS nodes.
 func (c *call) unixfsParams(u *api.UnixfsParams, mode os.FileMode, set importSettings) error {
-	u.Inline, u.InlineLimit = c.flag("inline", false), c.integer("inline-limit", 32)
+	u.Inline, u.InlineLimit = c.flag("inline", false), c.integer("inline-limit", defaultInlineLimit)
 	if u.Inline && u.InlineLimit > maxInlineSize {
 		return fmt.Errorf("inline-limit %d exceeds maximum allowed size of %d bytes", u.InlineLimit, maxInlineSize)
 	}

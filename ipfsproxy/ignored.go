@@ -2,11 +2,15 @@ package ipfsproxy
 
 import (
 	"net/http"
+	"net/url"
 	"slices"
+	"strconv"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/ignored"
 	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // commonParams are valid with every command, besides globalOptions. Most are options of the ipfs command, which
@@ -34,15 +38,71 @@ func (r route) params() []httproute.Param {
 			}
 		}
 	}
+	for i, p := range params {
+		if params[i].Unused = r.unused[p.Name]; params[i].Unused == nil && r.pins {
+			params[i].Unused = ops.UnusedPinOption(p.Name)
+		}
+	}
 	return params
+}
+
+// conditions maps options to their httproute.Param.Unused.
+type conditions map[string]func(query url.Values, value string) string
+
+var (
+	unusedOfAdd = conditions{
+		"name": httproute.With("pin-name"),
+		"layout": func(query url.Values, value string) string {
+			if value != "" && value != "balanced" && value != "trickle" {
+				return "unless the value is balanced or trickle"
+			}
+			return when(isSet(query, value != "trickle", "trickle", "t") && value != "", "with trickle")
+		},
+		"inline-limit": func(query url.Values, value string) string { // the ipfs command always sends the default
+			return when(value != strconv.Itoa(defaultInlineLimit) && !isSet(query, true, "inline"), "without inline")
+		},
+		"preserve-mode": func(query url.Values, _ string) string {
+			mode, _ := strconv.ParseUint(query.Get("mode"), 0, 32) // 0 for a pin mode
+			return when(mode != 0 && isSet(query, true, "preserve-mode"), "with mode")
+		},
+		"preserve-mtime": func(query url.Values, _ string) string {
+			return when(httproute.IsOn(query.Get("mtime")) && isSet(query, true, "preserve-mtime"), "with mtime")
+		},
+	}
+	unusedOfPinAdd = conditions{
+		"max-depth": func(query url.Values, value string) string {
+			return when(httproute.IsOn(value) && (isSet(query, false, "recursive", "r") || query.Get("type") == "direct"), "on a direct pin")
+		},
+		"type": func(query url.Values, value string) string {
+			if value != "" && value != "direct" && value != "recursive" {
+				return "unless the value is direct or recursive"
+			}
+			return when(value == "recursive" && isSet(query, false, "recursive", "r"), "on a direct pin")
+		},
+	}
+)
+
+func when(holds bool, condition string) string {
+	if holds {
+		return condition
+	}
+	return ""
+}
+
+// isSet reports whether query gives a boolean option the value want, under one of its names.
+func isSet(query url.Values, want bool, names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		value, err := kuborpc.ParseBool(query.Get(name))
+		return query.Has(name) && err == nil && value == want
+	})
 }
 
 // warnOfIgnored names the parts of a request that its command does not read, except the parts of an upload.
 func (c *call) warnOfIgnored(h http.Header, found route) {
 	ignored.Query(h, found.params(), c.values)
-	ignored.Warn(h, "only one value is used of an option that is given under both its names (%s); give it once", c.doubled)
+	ignored.Doubled(h, c.doubled)
 	if !found.variadic {
-		ignored.Warn(h, "surplus arguments have no effect (%s); omit them", c.args[len(found.args):])
+		ignored.Surplus(h, c.args[len(found.args):])
 	}
 	switch {
 	case found.file != "":

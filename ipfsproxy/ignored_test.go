@@ -89,6 +89,9 @@ func TestEveryCommandNamesWhatItIgnores(t *testing.T) {
 		}
 		for _, option := range kubo.Options {
 			for _, name := range option.Names() {
+				if name == "inline-limit" {
+					name = "inline&" + name
+				}
 				check(name+"=1", body, "")
 			}
 		}

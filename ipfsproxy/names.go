@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // publish implements name publish. It pins the target only on request, or if the name pins its present
@@ -45,6 +46,8 @@ func (k *keyring) publish(ctx context.Context, c *call, a *response) error {
 	if err != nil {
 		return err
 	}
+	a.warn(c.changedTime("ttl", time.Duration(key.owned.TTLSeconds)*time.Second, request.TTL))
+	a.warn(c.changedTime("lifetime", 0, request.Lifetime))
 	return a.emitOnce(publishOutput{strings.TrimPrefix(name.Name, "/ipns/"), string(name.Path), c.flag("quieter", false)})
 }
 
@@ -74,6 +77,19 @@ func (c *call) recordTimes(name api.OwnedName) (ttl, lifetime time.Duration, err
 		lifetime = min(max(lifetime.Truncate(time.Second), api.MinNameLifetime), api.MaxNameLifetime)
 	}
 	return min(max(ttl.Truncate(time.Second), time.Second), api.MaxNameLifetime), lifetime, nil
+}
+
+// changedTime returns a warning if recordTimes has not used the value of an option, or else before, and otherwise "".
+func (c *call) changedTime(option string, before, used time.Duration) string {
+	asked, err := time.ParseDuration(c.text(option))
+	if err != nil { // it is absent
+		asked = before
+	}
+	if asked.Truncate(time.Second) == used {
+		return ""
+	}
+	return fmt.Sprintf("the name's %s is %s instead of %s, because a lifetime must be from %s to %s, and a ttl from 1s to the lifetime", option,
+		syntax.DurationText(used), syntax.DurationText(asked), syntax.DurationText(api.MinNameLifetime), syntax.DurationText(api.MaxNameLifetime))
 }
 
 // target returns what a path below one of the caller's owned names points to, or "".

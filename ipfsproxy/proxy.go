@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
 	httprecorder "github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/uploadform"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
@@ -166,6 +167,7 @@ type route struct {
 	// unchecked are further options, whose values are not type-checked: the node or the handler reads them, or
 	// they cannot change the result.
 	unchecked []string
+	unused    conditions
 	pins      bool // it reads the cluster's pin options
 	variadic  bool // it reads any number of arguments
 	run       func(p *proxy, ctx context.Context, c *call, a *response) error
@@ -174,12 +176,12 @@ type route struct {
 // routes implements the commands that kuborpc assigns to the cluster, some only with certain options.
 var routes = map[string]route{
 	"pin/add": {options: pinAddOptions, args: []string{"ipfs-path"}, stdin: true, variadic: true, element: pinAddElement,
-		pins: true, unchecked: []string{"type"}, run: (*proxy).pinAdd},
+		pins: true, unchecked: []string{"type"}, unused: unusedOfPinAdd, run: (*proxy).pinAdd},
 	"pin/rm":     {options: pinRmOptions, args: []string{"ipfs-path"}, stdin: true, variadic: true, element: "PinOutput", run: (*proxy).pinRm},
 	"pin/ls":     {options: pinLsOptions, unchecked: []string{"paths"}, variadic: true, listing: true, element: "PinLsOutputWrapper", run: (*proxy).pinLs},
 	"pin/update": {options: pinUpdateOptions, args: []string{"from-path", "to-path"}, element: "PinOutput", run: (*proxy).pinUpdate},
 	"pin/verify": {options: pinVerifyOptions, listing: true, element: "PinVerifyRes", run: (*proxy).pinVerify},
-	"add":        {options: addOptions, unchecked: []string{"mode", "layout"}, pins: true, file: "path", element: "AddEvent", run: (*proxy).add},
+	"add":        {options: addOptions, unchecked: []string{"mode", "layout"}, unused: unusedOfAdd, pins: true, file: "path", element: "AddEvent", run: (*proxy).add},
 	"repo/stat":  {options: repoStatOptions, element: "Stat", run: (*proxy).repoStat},
 	"stats/repo": {options: repoStatOptions, element: "Stat", run: (*proxy).repoStat},
 	"repo/gc":    {options: repoGCOptions, element: "GcResult", run: (*proxy).repoGC},
@@ -245,6 +247,7 @@ func (p *proxy) serveNodeCommand(w *responseWriter, r *http.Request, call kuborp
 	}
 	w.expect(call, p.deps.Spools)
 	r = r.WithContext(writeowner.Join(r.Context(), writeowner.NoLease)) // no upload may keep the blocks of a put without a pin
+	uploadform.Watch(r)                                                 // for its limit on symbolic links, which Kubo reads into memory
 	p.deps.Node.ServeHTTP(w, call.Request(r))
 }
 

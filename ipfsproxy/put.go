@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
 )
 
@@ -86,6 +87,7 @@ func (p *proxy) storeAndPin(ctx context.Context, c *call, stored *atomic.Uint64)
 	r.URL.RawQuery = c.values.Encode()
 	r.RequestURI = r.URL.RequestURI()
 	rec := record(p.deps.Node, r, maxPutResponse)
+	httproute.DropWarnings(rec.header) // they repeat those of the proxy, and would replace them
 	if text := rec.header.Get(streamErrorTrailer); text != "" {
 		return nil, nil, errors.New(text)
 	}

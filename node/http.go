@@ -66,6 +66,9 @@ func (n *Node) serveRPC(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	call, ok := kuborpc.Resolve(r)
+	if call.By == kuborpc.Node {
+		warnOfIgnored(w.Header(), r, call)
+	}
 	switch {
 	case !ok:
 		kuborpc.NotFound(w)

@@ -32,7 +32,7 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 	if params.Wrap && params.ExpectedSize == 0 && r.ContentLength >= api.MinShardSize { // without Wrap, it may have several roots
 		params.ExpectedSize = uint64(r.ContentLength)
 	}
-	form := uploadform.Watch(r)
+	form := uploadform.Watch(r, "multipart/mixed") // which MultipartReader accepts too
 	body, err := r.MultipartReader()
 	if err != nil {
 		s.fail(w, r, api.Errorf(api.CodeInvalid, "the body must be multipart/form-data with one part per file: %w", err))

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/ignored"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
@@ -52,6 +53,7 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 
 	gate := newBodyGate(w, r)
 	in := newBulkReader(gate, id, first)
+	in.namespace = api.CallerOf(ctx).In()
 	lines := permittedLines(api.CallerOf(ctx), chargedLines(ctx, in))
 	var index uint64
 	out := s.newStreamWriter(gate, r)
@@ -188,6 +190,7 @@ type bulkReader struct {
 	err  error  // error reading the body
 	// inLongLine is set after a line was refused for its length, while its end is still unread.
 	inLongLine bool
+	namespace  string // in which the lines act
 
 	mu       sync.Mutex
 	warnings map[int]string // about the lines whose results are not sent yet, by number
@@ -227,8 +230,10 @@ func (b *bulkReader) lines() iter.Seq[api.BulkLine] {
 				line.Err = api.Errorf(api.CodeTooLarge, "the line exceeds %d bytes", api.MaxBulkLine)
 			case len(data) > 0 && err == nil:
 				line.RequestID = b.requestID(line.Line, data)
-				if line.Err = api.AsError(line.UnmarshalJSON(data)); line.Err == nil && line.Unpin {
+				if line.Err = api.AsError(reported.UnmarshalBulkLine(data, &line)); line.Err == nil && line.Unpin {
 					b.warn(line.Line, ignored.OfUnpin(data))
+				} else if line.Err == nil {
+					b.warn(line.Line, ignored.OfPin(data, b.namespace))
 				}
 			}
 			if (tooLong || len(data) > 0 && err == nil) && !yield(line) {

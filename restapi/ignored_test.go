@@ -159,9 +159,9 @@ func TestParametersOfEveryRequest(t *testing.T) {
 }
 
 func TestOptionsOfAnUnpinLine(t *testing.T) {
-	body := fmt.Sprintf(`{"unpin":%[1]q,"name":"stage","Force":true}`+"\n"+`{"unpin":%[1]q,"force":true}`, cidA)
+	body := fmt.Sprintf(`{"unpin":%[1]q,"name":"stage","priority":"high","Force":true}`+"\n"+`{"unpin":%[1]q,"force":true}`, cidA)
 	_, got := ask(t, &fake.Service{OnBulk: echo(nil)}, "POST", "/pins", "application/x-ndjson", body)
-	if first, second, _ := strings.Cut(got, "\n"); !strings.Contains(first, `\"name\"`) || strings.Contains(first, "Force") || strings.Contains(second, "warning") {
+	if first, second, _ := strings.Cut(got, "\n"); !strings.Contains(first, `(\"priority\")`) || strings.Contains(first, "Force") || strings.Contains(second, "warning") {
 		t.Error(got)
 	}
 }

@@ -125,6 +125,7 @@ func (u uploadAPI) createURL(w http.ResponseWriter, r *http.Request, q *query) {
 	}
 	ops.RequireCidProfile(q.values)
 	grant.Query = q.values.Encode()
+	route.Warn(w.Header(), ops.AddWarning(q.addParams(u.now()))) // CreateURL reports invalid parameters
 	created, err := u.uploads.CreateURL(r.Context(), grant, expiry)
 	created.URL = forwarded.BaseURL(r) + created.Path
 	w.Header().Set("Cache-Control", "no-store")

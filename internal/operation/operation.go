@@ -41,6 +41,8 @@ type Op[In, Out any] struct {
 	Strict       bool // refuse an undeclared body, and parameters that are unknown, empty or repeated
 	NoStore      bool // caches must not keep the response
 	Audited      bool // the handler's writes add their own audit records, so the router need not
+	// Warning, if set, returns the warning for a successful REST response, or "". It is for an Out that cannot be Warned.
+	Warning func(In, Out) string
 }
 
 // List declares an operation that the receiving peer answers with a stream of items.

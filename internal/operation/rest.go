@@ -120,6 +120,9 @@ func (o Op[In, Out]) endpoints(handle func(context.Context, Request, In) (Out, e
 				v.Set(reflect.MakeSlice(v.Type(), 0, 0)) // [] instead of null
 			}
 			body, warning := split(out)
+			if err == nil && o.Warning != nil {
+				warning = o.Warning(in, out)
+			}
 			if warning != "" {
 				req.Warn(warning)
 			}

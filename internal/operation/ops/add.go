@@ -17,14 +17,8 @@ var (
 		"store leaves as raw blocks; default: true with CID version 1")
 )
 
-// dagParams control how files are turned into a DAG.
-var dagParams = param.List[api.AddParams]{
-	param.Within(func(r *api.AddParams) *api.PinOptions { return &r.PinOptions }, PinOptions),
-	{Read: readLifetime, Write: writeLifetime},
-	param.Query("format", addFormat, func(r *api.AddParams) *string { return &r.Format },
-		"`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`. "+
-			"`unixfs-v1-2025` is `unixfs` with that `cid-profile`, and is refused by peers that would ignore the profile"),
-	cidProfile,
+// buildParams control how a file is split into blocks.
+var buildParams = param.List[api.AddParams]{
 	param.Query("layout", param.OneOf("balanced", "trickle").Default("balanced"), func(r *api.AddParams) *string { return &r.Layout },
 		"`balanced` or `trickle`; default: `balanced`"),
 	param.Query("chunker", param.Text, func(r *api.AddParams) *string { return &r.Chunker },
@@ -34,6 +28,17 @@ var dagParams = param.List[api.AddParams]{
 	param.Query("hash", param.Text, func(r *api.AddParams) *string { return &r.HashFun },
 		"name of the hash function; default: `sha2-256`"),
 	{Read: implyDefaults},
+}
+
+// dagParams control how files are turned into a DAG.
+var dagParams = param.List[api.AddParams]{
+	param.Within(func(r *api.AddParams) *api.PinOptions { return &r.PinOptions }, PinOptions),
+	{Read: readLifetime, Write: writeLifetime},
+	param.Query("format", addFormat, func(r *api.AddParams) *string { return &r.Format },
+		"`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`. "+
+			"`unixfs-v1-2025` is `unixfs` with that `cid-profile`, and is refused by peers that would ignore the profile"),
+	cidProfile,
+	param.Within(param.Whole[api.AddParams], buildParams...),
 	param.Query("wrap-with-directory", param.Bool, func(r *api.AddParams) *bool { return &r.Wrap },
 		"wrap the files in a directory"),
 	param.Query("local", param.Bool, func(r *api.AddParams) *bool { return &r.Local },
@@ -71,7 +76,7 @@ var AddParams = slices.Concat(dagParams, outputParams, storeParams, param.List[a
 // AddPartial is a parameter of POST /add whose default depends on a header.
 var AddPartial = param.List[bool]{param.Query("partial", param.Bool, param.Whole,
 	"accept a CAR that lacks blocks or a root, as one part of a split CAR; default: true, unless the request has `shard`, `erasure` or the header `X-Stream-End`").
-	Ignorable()} // an older peer refuses only a CAR that is a part
+	Unused(withoutCAR).Ignorable()} // an older peer refuses only a CAR that is a part
 
 // readLifetime keeps the relative form of the pin option expire-in, which counts from the end of the upload.
 func readLifetime(p *api.AddParams, from param.Source) (err error) {

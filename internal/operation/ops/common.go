@@ -46,7 +46,8 @@ func pinOptions(names ...string) param.Param[api.PinOptions] {
 	for _, option := range api.Options {
 		for _, p := range option.Params {
 			if len(names) == 0 || slices.Contains(names, p.Name) {
-				docs = append(docs, route.Param{Name: p.Name, Kind: cmp.Or(renamed[p.Kind], route.Kind(p.Kind)), Description: p.Means})
+				docs = append(docs, route.Param{Name: p.Name, Kind: cmp.Or(renamed[p.Kind], route.Kind(p.Kind)), Description: p.Means,
+					Unused: UnusedPinOption(p.Name)})
 			}
 		}
 	}

@@ -35,7 +35,7 @@ var EventParams = param.List[api.EventQuery]{
 	param.Query("after", eventID, func(r *api.EventQuery) *api.EventID { return &r.After },
 		"start after the event with this ID"),
 	param.Query("oldest", param.Bool, func(r *api.EventQuery) *bool { return &r.Oldest },
-		"without an event ID, start with the oldest event that is kept"),
+		"without an event ID, start with the oldest event that is kept").Unused(route.With("after")),
 	param.Query("follow", param.Not, func(r *api.EventQuery) *bool { return &r.NoFollow },
 		"wait for new events instead of ending after the latest; default: `true`"),
 	param.Namespace(func(r *api.EventQuery) *string { return &r.Namespace }),

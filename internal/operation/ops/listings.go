@@ -44,9 +44,9 @@ type Page struct {
 
 var page = param.Shared("pagination parameters",
 	param.Query("after", param.Cid, func(r *Page) *api.Cid { return &r.After },
-		"start after this CID, the last one of the previous page"),
+		"start after this CID, the last one of the previous page").Unused(route.With("count")),
 	param.Query("limit", param.Count, func(r *Page) *int { return &r.Limit },
-		"maximum number of results; default: no limit"),
+		"maximum number of results; default: no limit").Unused(route.With("count")),
 	param.Query("count", param.Bool, func(r *Page) *bool { return &r.Count },
 		"return only the number of results"),
 )
@@ -67,7 +67,7 @@ var Allocations = operation.List[AllocationsRequest, api.Pin]{
 		param.Query("filter", pinTypes, func(r *AllocationsRequest) *[]api.PinType { return &r.Types },
 			"synonym of `type`"),
 		param.Query("size", param.Bool, func(r *AllocationsRequest) *bool { return &r.Sizes },
-			"add each pin's size as `blocks` and `bytes`; slower, because the holders are queried").Ignorable(),
+			"add each pin's size as `blocks` and `bytes`; slower, because the holders are queried").Ignorable().Unused(route.With("count")),
 		param.Within(func(r *AllocationsRequest) *api.PinFilter { return &r.Filter }, pinFilter),
 		param.Within(func(r *AllocationsRequest) *Page { return &r.Page }, page),
 	},

@@ -102,7 +102,7 @@ var CreateNamespace = operation.Op[NamespaceRequest, api.Namespace]{
 		"See [namespaces](../guides/namespaces.md).",
 	Errors: route.WithCodes(tenancyWriteErrors, api.CodeConflict, api.CodeUnsupported, api.CodeNotEnoughPeers), Example: "max-bytes=10GiB&max-pending=100",
 	Name: "Namespaces.Create", Roles: operation.Members, Since: api.NamespacesSince, Certain: []api.Code{api.CodeConflict},
-	Params: namespaceParams, Strict: true, Retry: operation.Never,
+	Params: namespaceParams, Strict: true, Retry: operation.Never, Warning: NamespaceWarning,
 }
 
 // UpdateNamespace changes a namespace.
@@ -111,7 +111,15 @@ var UpdateNamespace = operation.Op[NamespaceRequest, api.Namespace]{
 	Summary: "Changes the given settings of a namespace. A limit below the current usage removes no pins.",
 	Errors:  route.WithCodes(tenancyWriteErrors, api.CodeNotFound, api.CodeUnsupported, api.CodeNotEnoughPeers), Example: "max-bytes=10GiB",
 	Name: "Namespaces.Update", Roles: operation.Members, Since: api.NamespacesSince,
-	Params: namespaceParams, Strict: true,
+	Params: namespaceParams, Strict: true, Warning: NamespaceWarning,
+}
+
+// NamespaceWarning names a setting of a request that has no effect in the resulting namespace, or returns "".
+func NamespaceWarning(req NamespaceRequest, result api.Namespace) string {
+	if size := req.Change.ErasureMinSize; size == nil || *size == 0 || result.Erasure != "" {
+		return ""
+	}
+	return fmt.Sprintf("erasure-min-size has no effect until the namespace %s has an erasure code; set erasure too, such as 4+2", result.Name)
 }
 
 // ImportNamespace restores a namespace.

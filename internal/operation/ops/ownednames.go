@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/param"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 var (
@@ -81,7 +83,7 @@ var ImportOwnedName = operation.Op[Managed[api.NameImport], api.OwnedName]{
 	Summary: "Creates an IPNS name from a private key. Without `path`, it keeps the target of the newest record that the cluster finds. " +
 		"If the label has this key and a target already, nothing changes.",
 	Validate: func(r Managed[api.NameImport]) error { return r.Request.Validate() },
-	Errors:   route.WithCodes(nameTargetErrors, api.CodeTooLarge), Sample: sampleName,
+	Errors:   route.WithCodes(nameTargetErrors, api.CodeTooLarge), Sample: sampleName, Warning: ttlWarning[api.NameImport],
 	Body: &operation.Body[Managed[api.NameImport]]{Limit: api.MaxNameKeyBytes,
 		Description: "The key, in either format of `ipfs key export`.", Example: "--data-binary @site.key",
 		Field: func(r *Managed[api.NameImport]) *[]byte { return (*[]byte)(&r.Request.Key) }},
@@ -100,7 +102,7 @@ var PublishOwnedName = operation.Op[Managed[api.NamePublish], api.OwnedName]{
 	Summary: "Points an owned name to `path`, which stays pinned while a valid record may point to it. " +
 		"The response does not wait for the content, and waits at most 2 seconds for the DHT.",
 	Validate: func(r Managed[api.NamePublish]) error { return r.Request.Validate() },
-	Errors:   nameTargetErrors, Example: "path=/ipns/example.org", Sample: publishedSample(),
+	Errors:   nameTargetErrors, Example: "path=/ipns/example.org", Sample: publishedSample(), Warning: ttlWarning[api.NamePublish],
 	Params: unmanaged(
 		param.Path("label", labelOrName, func(r *api.NamePublish) *string { return &r.Label }),
 		param.Within(func(r *api.NamePublish) *api.NameTarget { return &r.NameTarget }, nameTarget...),
@@ -109,6 +111,21 @@ var PublishOwnedName = operation.Op[Managed[api.NamePublish], api.OwnedName]{
 		param.Query("sequence", nameSequence, func(r *api.NamePublish) *uint64 { return &r.Sequence },
 			"the record's sequence, above all earlier ones; default: from the clock"),
 	),
+}
+
+func ttlWarning[T api.NameImport | api.NamePublish](_ Managed[T], name api.OwnedName) string {
+	return TTLWarning(name)
+}
+
+// TTLWarning returns a warning if a name's TTL exceeds its lifetime, or "". It looks at the stored name, because a
+// request may set one of the two and keep the other.
+func TTLWarning(name api.OwnedName) string {
+	if name.TTLSeconds <= name.LifetimeSeconds {
+		return ""
+	}
+	text := func(seconds int64) string { return syntax.DurationText(time.Duration(seconds) * time.Second) }
+	return fmt.Sprintf("the TTL of %s is %s, but its records are valid for only %s, so a cached one can expire; "+
+		"publish it with a shorter ttl or a longer lifetime", name.Label, text(name.TTLSeconds), text(name.LifetimeSeconds))
 }
 
 func publishedSample() api.OwnedName {

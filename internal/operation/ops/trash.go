@@ -94,6 +94,7 @@ var RestoreTrash = operation.Op[api.TrashSelection, api.TrashResult]{
 		"An entry that is refused stays, and is counted in `failed`.",
 	Params: trashSelectionParams, Validate: api.TrashSelection.Validate, Errors: trashErrors,
 	Example: "since=2026-11-02T09:00:00Z", Sample: api.TrashResult{Pins: 1, Bytes: 5},
+	Warning: func(_ api.TrashSelection, result api.TrashResult) string { return result.Warning },
 }
 
 // PurgeTrash empties a trash, or part of it.

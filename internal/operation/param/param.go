@@ -51,6 +51,14 @@ func (p Param[In]) Ignorable() Param[In] {
 	return p
 }
 
+// Unused sets route.Param.Unused for the query parameter p.
+func (p Param[In]) Unused(condition func(query url.Values, value string) string) Param[In] {
+	doc := p.Docs[0]
+	doc.Unused = condition
+	p.Docs = []route.Param{doc}
+	return p
+}
+
 // Given reports whether a request has the query parameter p.
 func (p Param[In]) Given(from Source) bool { return from.Query.Get(p.Docs[0].Name) != "" }
 

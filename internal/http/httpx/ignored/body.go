@@ -104,6 +104,7 @@ func JSON[T any](h http.Header, object []byte) {
 // unpinLine has the keys of a bulk line that apply to an unpin.
 type unpinLine struct {
 	Unpin   string `json:"unpin"`
+	Name    string `json:"name"`
 	Force   bool   `json:"force"`
 	Confirm string `json:"confirm"`
 }
@@ -113,5 +114,5 @@ func OfUnpin(line []byte) string {
 	if !bytes.Contains(line, []byte(",")) {
 		return ""
 	}
-	return describe("an unpin line takes only force and confirm, so its other fields have no effect (%s)", unknownKeys[unpinLine](line))
+	return describe("an unpin line takes only name, force and confirm, so its other fields have no effect (%s)", unknownKeys[unpinLine](line))
 }

@@ -2,6 +2,7 @@ package ignored
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -11,9 +12,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
-// Query warns of the parameters in query that are not declared, lose a value, or are switches without one.
+// Query warns of the parameters in query that are not declared, lose a value, are switches without one, or have no
+// effect because of others.
 func Query(h http.Header, declared []route.Param, query url.Values) {
 	var unknown, repeated, empty []string
+	unused := map[string][]string{} // by condition
 	for name, values := range query {
 		at := slices.IndexFunc(declared, func(p route.Param) bool { return matches(p.Name, name) })
 		switch {
@@ -23,11 +26,28 @@ func Query(h http.Header, declared []route.Param, query url.Values) {
 			repeated = append(repeated, name)
 		case declared[at].Kind == route.Bool && values[0] == "":
 			empty = append(empty, name)
+		case declared[at].Unused != nil:
+			if condition := declared[at].Unused(query, values[0]); condition != "" {
+				unused[condition] = append(unused[condition], name)
+			}
 		}
 	}
 	Warn(h, "unknown parameters have no effect (%s); check their spelling", unknown)
 	Warn(h, "only the first value of a repeated parameter is used (%s); give it once, and separate the items of a list with commas", repeated)
 	Warn(h, "parameters without a value have no effect (%s); add =true or =false", empty)
+	for _, condition := range slices.Sorted(maps.Keys(unused)) {
+		Warn(h, "these parameters have no effect "+condition+" (%s)", unused[condition])
+	}
+}
+
+// Doubled warns of the options of a Kubo command that have different values under their two names.
+func Doubled(h http.Header, options []string) {
+	Warn(h, "only one value is used of an option that is given under both its names (%s); give it once", options)
+}
+
+// Surplus warns of the arguments for which a Kubo command has no place.
+func Surplus(h http.Header, args []string) {
+	Warn(h, "surplus arguments have no effect (%s); omit them", args)
 }
 
 // InvalidQuery warns that a query string cannot be parsed.

@@ -2,7 +2,9 @@ package route
 
 import (
 	"net/http"
+	"net/url"
 	"slices"
+	"strconv"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -74,6 +76,25 @@ type Param struct {
 	Kind        Kind
 	Description string
 	Repeatable  bool // the handler reads every value, not only the first
+	// Unused, if not nil, gets a query that has the parameter, and its value. It returns the condition under which
+	// that has no effect, such as "with count", or "".
+	Unused func(query url.Values, value string) string
+}
+
+// IsOn reports whether a parameter's value is neither empty nor a spelling of zero or false.
+func IsOn(value string) bool {
+	on, err := strconv.ParseBool(value)
+	return on || err != nil && value != ""
+}
+
+// With returns the Param.Unused of a parameter that other overrides.
+func With(other string) func(url.Values, string) string {
+	return func(query url.Values, value string) string {
+		if IsOn(value) && IsOn(query.Get(other)) {
+			return "with " + other
+		}
+		return ""
+	}
 }
 
 // Kind is the type of a parameter's value.

@@ -41,3 +41,6 @@ func Warn(h http.Header, text string) {
 		h.Add(warningHeader, strings.ToValidUTF8(text[:room-len("...")], "")+"...")
 	}
 }
+
+// DropWarnings removes the warnings from a response's headers.
+func DropWarnings(h http.Header) { h.Del(warningHeader) }

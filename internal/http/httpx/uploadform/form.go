@@ -1,10 +1,12 @@
 package uploadform
 
 import (
+	"bufio"
 	"bytes"
 	"io"
 	"mime"
 	"net/http"
+	"net/textproto"
 	"slices"
 	"sync"
 
@@ -12,37 +14,37 @@ import (
 )
 
 const (
-	maxFields     = 16      // that are noted at a time
-	maxHeaderLine = 8 << 10 // bytes of a line in a part's header
-	maxLink       = 2 << 20 // bytes of a symbolic link, which is stored as one block
+	maxFields = 16      // that are noted at a time
+	maxLink   = 2 << 20 // bytes of a symbolic link, which is stored as one block
+
+	// The limits of mime/multipart, in bytes.
+	maxDelimiterLine = 4 << 10
+	maxHeader        = 10 << 20
 )
 
 // Form is a multipart body that notes its fields, the parts without a file name. Reading it fails within a
-// symbolic link that cannot be stored.
+// symbolic link that cannot be stored. It finds the same parts as mime/multipart, up to that parser's first error.
 type Form struct {
 	io.ReadCloser
-	delimiter []byte // nil if the body is no form
+	delimiter []byte // a line ending, two hyphens and the boundary; nil after the last part
+	newline   string // of all delimiters, which the first one decides
 	unscanned []byte
-	at        formPosition
+	inHeader  bool
+	header    []byte // its complete lines so far
+	lines     bufio.Reader
 	inLink    bool // the current part is a symbolic link
-	partBytes int  // at least this much of it has been read
+	partBytes int  // of its content, so far
+	err       error
 
 	mu     sync.Mutex
 	fields []string // not yet reported
 }
 
-type formPosition uint8
-
-const (
-	inContent formPosition = iota
-	afterDelimiter
-	inHeader
-)
-
-// Watch replaces the body of r with a Form.
-func Watch(r *http.Request) *Form {
+// Watch replaces the body of r with a Form, if its media type is multipart/form-data or one of otherTypes.
+func Watch(r *http.Request, otherTypes ...string) *Form {
 	f := &Form{ReadCloser: r.Body}
-	if media, options, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media == "multipart/form-data" && options["boundary"] != "" {
+	media, options, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if (media == "multipart/form-data" || slices.Contains(otherTypes, media)) && options["boundary"] != "" {
 		f.delimiter, f.unscanned = []byte("\n--"+options["boundary"]), []byte("\n")
 		r.Body = f
 	}
@@ -50,55 +52,89 @@ func Watch(r *http.Request) *Form {
 }
 
 func (f *Form) Read(p []byte) (int, error) {
+	if f.err != nil {
+		return 0, f.err
+	}
 	n, err := f.ReadCloser.Read(p)
-	f.partBytes += n
 	f.unscanned = append(f.unscanned, p[:n]...)
-	f.unscanned = f.unscanned[:copy(f.unscanned, f.scan(f.unscanned))]
-	if f.inLink && f.partBytes > maxLink+maxHeaderLine {
-		return 0, api.Errorf(api.CodeTooLarge, "a symbolic link exceeds the maximum block size of %d bytes; send it as a file, "+
-			"without the type application/symlink", maxLink)
+	rest := f.unscanned
+	for more := true; more && f.delimiter != nil && f.err == nil; {
+		if f.inHeader {
+			rest, more = f.scanHeader(rest)
+		} else {
+			rest, more = f.scanContent(rest)
+		}
+	}
+	if f.unscanned = append(f.unscanned[:0], rest...); f.delimiter == nil {
+		f.unscanned = f.unscanned[:0]
+	}
+	if f.err != nil {
+		return 0, f.err
 	}
 	return n, err
 }
 
-// scan notes the fields in data, and returns its end if that may begin a delimiter or a line of a header.
-func (f *Form) scan(data []byte) []byte {
-	for {
-		if f.at == inContent {
-			_, rest, found := bytes.Cut(data, f.delimiter)
-			if !found {
-				return data[max(0, len(data)-len(f.delimiter)):]
-			}
-			data, f.at = rest, afterDelimiter
-		}
-		end := bytes.IndexByte(data, '\n')
-		if end < 0 && len(data) <= maxHeaderLine {
-			return data
-		}
-		line := bytes.TrimSpace(data[:max(end, 0)])
-		if end < 0 || (len(line) == 0) != (f.at == afterDelimiter) { // the header has ended, or there is none
-			data, f.at = data[max(end, 0):], inContent
-			continue
-		}
-		if f.at == afterDelimiter {
-			f.inLink, f.partBytes = false, 0
-		}
-		f.note(line)
-		data, f.at = data[end+1:], inHeader
+// scanContent consumes data up to the end of the next line that may be a delimiter. Without more, rest is incomplete.
+func (f *Form) scanContent(data []byte) (rest []byte, more bool) {
+	at := bytes.Index(data, f.delimiter)
+	if at < 0 {
+		return f.skip(data, max(0, len(data)-len(f.delimiter))), false
 	}
+	data = f.skip(data, at)
+	after := data[len(f.delimiter):]
+	end := bytes.IndexByte(after[:min(len(after), maxDelimiterLine)], '\n') + 1
+	if end == 0 && len(after) < maxDelimiterLine && len(bytes.Trim(after, "- \t\r")) == 0 {
+		return data, false
+	}
+	padded, last := bytes.CutPrefix(after[:end], []byte("--"))
+	ending := string(bytes.TrimLeft(padded, " \t"))
+	if f.newline == "" && (ending == "\r\n" || ending == "\n" && !last) {
+		f.newline, f.delimiter = ending, append([]byte(ending), f.delimiter[1:]...)
+	}
+	switch {
+	case ending == "" || ending != f.newline:
+		return f.skip(data, 1), true
+	case last:
+		f.delimiter = nil
+	}
+	f.inHeader, f.header = true, f.header[:0]
+	return after[end:], true
 }
 
-// note records what a line of a part's header says.
-func (f *Form) note(line []byte) {
-	key, value, _ := bytes.Cut(line, []byte(":"))
-	if bytes.EqualFold(key, []byte("Content-Type")) {
-		media, _, _ := bytes.Cut(value, []byte(";"))
-		f.inLink = bytes.EqualFold(bytes.TrimSpace(media), []byte("application/symlink"))
+// skip consumes n bytes of content.
+func (f *Form) skip(data []byte, n int) []byte {
+	if f.partBytes += n; f.inLink && f.partBytes > maxLink {
+		f.err = api.Errorf(api.CodeTooLarge, "a symbolic link exceeds the maximum block size of %d bytes; send it as a file, "+
+			"without the type application/symlink", maxLink)
 	}
-	if !bytes.EqualFold(key, []byte("Content-Disposition")) || bytes.Contains(value, []byte(`; filename="`)) {
-		return
+	return data[n:]
+}
+
+// scanHeader consumes data up to the end of a line of a part's header.
+func (f *Form) scanHeader(data []byte) (rest []byte, more bool) {
+	line, rest, complete := bytes.Cut(data, []byte("\n"))
+	if f.header = append(f.header, line...); len(f.header) > maxHeader {
+		f.err = api.Errorf(api.CodeTooLarge, "the header of a part has more than %d bytes", maxHeader)
 	}
-	_, options, err := mime.ParseMediaType(string(value))
+	if !complete {
+		return nil, false
+	}
+	before := bytes.TrimSuffix(f.header, []byte("\r"))
+	if f.header = append(f.header, '\n'); len(before) > 0 && before[len(before)-1] != '\n' {
+		return rest, true
+	}
+	f.lines.Reset(bytes.NewReader(f.header))
+	header, _ := textproto.NewReader(&f.lines).ReadMIMEHeader() // the parser reports any error
+	f.note(header)
+	f.inHeader, f.partBytes = false, -len(f.newline)
+	return slices.Concat([]byte(f.newline), rest), true // the delimiter after an empty part needs no line ending before it
+}
+
+// note records what a part's header says.
+func (f *Form) note(header textproto.MIMEHeader) {
+	media, _, _ := mime.ParseMediaType(header.Get("Content-Type"))
+	f.inLink = media == "application/symlink"
+	_, options, err := mime.ParseMediaType(header.Get("Content-Disposition"))
 	if _, isFile := options["filename"]; isFile || err != nil {
 		return
 	}
