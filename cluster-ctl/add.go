@@ -211,10 +211,16 @@ func (a *addRun) run(ctx context.Context, params api.AddParams) error {
 		bar = a.Bytes("sent", a.total)
 	}
 	defer bar.Close()
-	a.files.Progress = bar.Set
+	waiting := &silence{notify: func() { _ = bar.Aside(func() error { a.Notef(silenceNotice); return nil }) }}
+	a.files.Progress = func(sent int64) {
+		if bar.Set(sent); a.total > 0 && !a.JSON { // a pipe may be silent itself
+			waiting.restart()
+		}
+	}
 	err := a.send(ctx, params, func(out api.AddedOutput) error {
 		return bar.Aside(func() error { return a.output(out) })
 	})
+	waiting.stop()
 	if err != nil {
 		return err
 	}

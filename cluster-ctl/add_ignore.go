@@ -13,16 +13,19 @@ import (
 )
 
 // ignoreRules returns the rules of --ignore-rules-path, followed by those of --ignore.
-func ignoreRules(c *cli.Context) (*ignorerules.Rules, error) {
-	var texts []string
+func ignoreRules(c *cli.Context) (*ignorerules.Placed, error) {
+	var sources []ignorerules.Source
 	for _, file := range c.StringSlice("ignore-rules-path") {
 		text, err := textfile.ReadVerbatim(file)
 		if err != nil {
 			return nil, usagef("cannot read --ignore-rules-path %q: %v", file, err)
 		}
-		texts = append(texts, text)
+		sources = append(sources, ignorerules.Source{Text: text, File: file})
 	}
-	rules, err := ignorerules.Parse(append(texts, c.StringSlice("ignore")...)...)
+	for _, rule := range c.StringSlice("ignore") {
+		sources = append(sources, ignorerules.Source{Text: rule})
+	}
+	rules, err := ignorerules.Place(sources)
 	if err != nil {
 		return nil, usagef("%v", err)
 	}
@@ -30,7 +33,7 @@ func ignoreRules(c *cli.Context) (*ignorerules.Rules, error) {
 }
 
 // warnOfRules prints the warnings of rules after an upload of paths.
-func (p *program) warnOfRules(rules *ignorerules.Rules, paths []string) {
+func (p *program) warnOfRules(rules *ignorerules.Placed, paths []string) {
 	for _, text := range rules.Warnings() {
 		p.warn(text)
 	}

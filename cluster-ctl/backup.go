@@ -67,12 +67,19 @@ func targetConfig(c *cli.Context) (config target.Config, err error) {
 	return config, nil
 }
 
+func (p *program) warnOfUnusedTargetFlags(c *cli.Context, config target.Config) {
+	if !target.IsS3(config.Location) {
+		p.warnOfUnused(c, "on a directory", "s3-region", "s3-cacert")
+	}
+}
+
 // openArchive opens the backup that targetFlags name. With create, an empty target becomes one.
 func (p *program) openArchive(c *cli.Context, create bool) (*archive.Archive, error) {
 	config, err := targetConfig(c)
 	if err != nil {
 		return nil, err
 	}
+	p.warnOfUnusedTargetFlags(c, config)
 	opened, err := target.Open(config)
 	if err != nil {
 		return nil, usagef("--target: %v", err)

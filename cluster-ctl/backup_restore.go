@@ -122,6 +122,9 @@ func (p *program) backupRestore(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if options.DryRun {
+		p.warnOfUnused(c, "with --dry-run", "wait-timeout")
+	}
 	opened, err := p.openArchive(c, false)
 	if err != nil {
 		return err
@@ -145,7 +148,7 @@ func (p *program) backupRestore(c *cli.Context) error {
 		all, _ := opened.Snapshots(c.Context) // only for a hint
 		p.warn(omittedSecrets(snapshot, all))
 	}
-	options.Now, options.DistinctBytes = p.now(c), snapshot.Bytes
+	options.Now, options.Written, options.DistinctBytes = p.now(c), snapshot.Time, snapshot.Bytes
 	summary, err := restore.Run(c.Context, reader, p.cluster.In(api.AllNamespaces), options)
 	display.bar.Close()
 	if errors.Is(err, restore.ErrWaitTimeout) {

@@ -72,7 +72,7 @@ func (p *program) newBulkRun(c *cli.Context, target api.TrackerStatus) (*bulkRun
 	if b.key == "" {
 		b.key = rand.Text()
 	}
-	if b.in, err = p.openList(c); err != nil {
+	if b.in, err = p.openList(c, target == api.StatusUnpinned); err != nil {
 		return nil, nil, err
 	}
 	b.acked = b.first - 1
@@ -137,16 +137,14 @@ func (b *bulkRun) send(c *cli.Context, bar *show.Progress, out *bufio.Writer) er
 	}
 	for ; lines != nil; lines = b.confirmer.retryLines() {
 		for result, err := range b.cluster.Bulk(c.Context, lines, b.key) {
-			var line api.BulkLine
 			again := false
 			if err == nil && b.confirmer != nil {
 				err = bar.Aside(func() (err error) {
-					line, again, err = b.confirmer.handleResult(result)
+					again, err = b.confirmer.handleResult(result)
 					return err
 				})
 			}
 			if err == nil && !again {
-				result = b.unpinListedName(c.Context, line, result)
 				err = errors.Join(b.waiter.addResult(result), b.show(result, bar, out))
 			}
 			if err != nil {
@@ -227,6 +225,9 @@ func (b *bulkRun) lines() iter.Seq[api.BulkLine] {
 				continue
 			}
 			line := b.line(&record)
+			if line.Err == nil && !b.unpin {
+				b.in.pins.WarnOfRepeat(b.last, &line)
+			}
 			if line.Line = b.last; !yield(line) {
 				return
 			}
@@ -249,8 +250,8 @@ func (b *bulkRun) line(record *pinlist.Record) api.BulkLine {
 	}
 	line.Force = line.Force || b.force
 	switch {
-	case b.unpin: // ignore the options, so that a pin listing is valid input
-		line.Unpin, line.Options = true, api.PinOptions{Name: line.Options.Name} // see unpinListedName
+	case b.unpin: // ignore the other options, so that a pin listing is valid input
+		line.Unpin, line.Options = true, api.PinOptions{Name: line.Options.Name}
 	case line.Unpin:
 		line.Err = api.Errorf(api.CodeInvalid, `the line is an "unpin"; use 'cluster-ctl pin rm --from' for it`)
 	case record.Bare:
@@ -275,7 +276,7 @@ type listFile struct {
 }
 
 // openList opens the file of --from, or standard input. The caller closes it.
-func (p *program) openList(c *cli.Context) (*listFile, error) {
+func (p *program) openList(c *cli.Context, unpinning bool) (*listFile, error) {
 	f := &listFile{ReadCloser: io.NopCloser(p.in), name: "standard input", size: -1}
 	if path := c.String("from"); path != "-" {
 		file, err := cliutil.Open(path)
@@ -290,7 +291,8 @@ func (p *program) openList(c *cli.Context) (*listFile, error) {
 		}
 		f.ReadCloser, f.name = file, path
 	}
-	f.pins = pinlist.NewReader(f, pinlist.Options{Part: c.Bool("part"), Now: p.now(c)})
+	namespace, _ := p.reportedNamespace(c) // only for a warning
+	f.pins = pinlist.NewReader(f, pinlist.Options{Part: c.Bool("part"), Now: p.now(c), Namespace: namespace, Unpinning: unpinning})
 	return f, nil
 }
 

@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"net/netip"
 	"net/url"
 	"os"
@@ -35,6 +37,13 @@ func (p *program) tlsConfig(c *cli.Context) (*tls.Config, error) {
 		config.Certificates = []tls.Certificate{pair}
 	}
 	return config, nil
+}
+
+// warnOfHiddenRoots names a mistake in SSL_CERT_FILE if err says that a server's certificate is not trusted.
+func (p *program) warnOfHiddenRoots(err error) {
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		p.warn(textfile.RootsWarning(os.Getenv(textfile.RootsVariable)))
+	}
 }
 
 // loadCertificate loads --cert and its key. 'pin add' and 'pin rm' have a --key of their own; it is

@@ -94,3 +94,27 @@ func TestTLSKeyAfterTheCommand(t *testing.T) {
 		mu.Unlock()
 	}
 }
+
+// The server's certificate is not in the file, because crypto/x509 reads that only once in a process.
+func TestUntrustedServerWithHiddenRoots(t *testing.T) {
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	defer server.Close()
+	block := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("other")}))
+	file := filepath.Join(t.TempDir(), "roots.pem")
+	t.Setenv("SSL_CERT_FILE", file)
+	t.Setenv("AWS_ACCESS_KEY_ID", "a")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "b")
+	for content, warns := range map[string]bool{block: false, "\ufeff" + block: true, block + "\ufeff" + block: true, "\ufeff# roots\n" + block: false} {
+		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, line := range []string{"id", "backup ls --cache-dir " + t.TempDir() + " --target s3:" + server.URL + "/bucket"} {
+			var out strings.Builder
+			p := &program{Screen: show.Screen{Out: &out, Err: &out}}
+			p.run(t.Context(), strings.Fields("cluster-ctl --host "+server.URL+" "+line))
+			if got := out.String(); !strings.Contains(got, "x509") || strings.Contains(got, "byte order mark") != warns {
+				t.Errorf("%s with %q: %s", line, content, got)
+			}
+		}
+	}
+}

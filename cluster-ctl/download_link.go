@@ -3,17 +3,19 @@ package main
 import (
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 )
 
 func downloadLinkCommand(p *program) *cli.Command {
 	return group("download-link", "Share a file or directory through a URL that expires",
-		linkCreateCommand(p), linkLsCommand(p), linkRevokeCommand(p))
+		linkCreateCommand(p), linkLsCommand(p), p.withoutNamespace(linkRevokeCommand(p)))
 }
 
 func linkCreateCommand(p *program) *cli.Command {
@@ -68,11 +70,14 @@ func linkRevokeCommand(p *program) *cli.Command {
 		Name:        "revoke",
 		Usage:       "End a download link before it expires",
 		ArgsUsage:   "ID",
-		Description: "ID is shown by 'cluster-ctl download-link ls'. Downloads that are using the link are aborted.",
+		Description: "ID is shown by 'cluster-ctl download-link ls'; the link's URL works too. Downloads that are using the link are aborted.",
 		Action: func(c *cli.Context) error {
 			id, err := oneArg(c, "link ID")
 			if err != nil {
 				return err
+			}
+			if address, _ := reported.Parse(id); address.LinkKey != "" {
+				id, _, _ = strings.Cut(strings.TrimPrefix(address.LinkKey, api.TokenPrefix), "_")
 			}
 			err = p.cluster.RevokeDownloadLink(c.Context, id)
 			return printResult(&p.Screen, map[string]string{"revoked": id}, err, func(w io.Writer, _ map[string]string) {

@@ -21,6 +21,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
@@ -471,7 +472,10 @@ func (f *fakeCluster) RepoGC(_ context.Context, local bool) iter.Seq2[api.RepoGC
 
 // Add gives a file the CID of its bytes as one raw block, and a directory the CID of its name.
 func (f *fakeCluster) Add(ctx context.Context, body *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error {
-	root, err := f.addParts(body, emit)
+	root, err := f.addParts(body, func(out api.AddedOutput) error {
+		out.Warning = ops.AddWarning(params)
+		return emit(out)
+	})
 	if err != nil {
 		return err
 	}

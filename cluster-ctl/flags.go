@@ -46,6 +46,9 @@ func (p *program) parseFilter(c *cli.Context) (api.PinFilter, error) {
 	if c.Bool("all-namespaces") && (f.Name != "" || f.NamePrefix != "" || len(f.Meta) > 0) {
 		p.Notef("note: with --all-namespaces, names and metadata match only in the default namespace; search a customer's pins with --namespace NAME")
 	}
+	if c.Bool("count") {
+		p.warnOfUnused(c, "with --count", "after", "limit", "size")
+	}
 	if f.Peer, err = p.peerFlag(c); err != nil {
 		return f, err
 	}

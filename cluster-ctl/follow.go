@@ -131,7 +131,8 @@ func (p *program) finishFollow(c *cli.Context, f api.Follow, strict bool) (err e
 // awaitFollow polls a follow until it is current or has been failing for followPatience.
 func (p *program) awaitFollow(ctx context.Context, f api.Follow, timeout time.Duration) (api.Follow, error) {
 	start, unchecked, lastCheck := time.Now(), f.State == api.FollowResolving, f.LastCheck
-	lastGood := start
+	lastGood, live := start, p.Live()
+	defer live.Clear()
 	for retry := backoff.New(50*time.Millisecond, time.Second); ; {
 		unchecked = unchecked && f.LastCheck.Equal(lastCheck)
 		if unchecked || f.State != api.FollowFailing {
@@ -146,7 +147,10 @@ func (p *program) awaitFollow(ctx context.Context, f api.Follow, timeout time.Du
 				message += ": " + show.Sentence(f.LastError)
 			}
 			return f, &waitTimeoutError{message}
-		case !retry.Wait(ctx):
+		}
+		live.Set(fmt.Sprintf("waiting for %s, which is %s (%s)", show.Name(f.Name), show.Name(string(f.State)), time.Since(start).Truncate(time.Second)),
+			followObstacles(f))
+		if !retry.Wait(ctx) {
 			return f, ctx.Err()
 		}
 		var err error
@@ -154,6 +158,17 @@ func (p *program) awaitFollow(ctx context.Context, f api.Follow, timeout time.Du
 			return f, err
 		}
 	}
+}
+
+// followObstacles says what keeps a follow from being current, as far as that is known.
+func followObstacles(f api.Follow) (lines []string) {
+	if w := f.Waiting; w != nil {
+		lines = append(lines, fmt.Sprintf("%s has %d of %d copies", w.Cid, w.Copies, w.Needed))
+	}
+	if f.LastError != "" {
+		lines = append(lines, show.Sentence(f.LastError))
+	}
+	return lines
 }
 
 func followLsCommand(p *program) *cli.Command {

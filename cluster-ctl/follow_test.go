@@ -35,3 +35,27 @@ func TestFollowCheckWaitsOutTheRateLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestFollowShowsWhatItWaitsFor(t *testing.T) {
+	var calls atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		switch {
+		case r.URL.Path == "/capabilities":
+			_ = json.NewEncoder(w).Encode(api.Capabilities{Routes: []api.RouteCapability{
+				{Method: http.MethodPost, Path: "/follows/ipns/{follow}/check"}, {Method: http.MethodGet, Path: "/follows/ipns/{follow}"}}})
+		case calls.Add(1) == 1:
+			_ = json.NewEncoder(w).Encode(api.Follow{FollowSpec: api.FollowSpec{Name: "/ipns/docs.example.org"}, State: api.FollowFetching,
+				Waiting: &api.FollowWait{Cid: rawCid(t, "next"), Copies: 1, Needed: 2}})
+		default:
+			_ = json.NewEncoder(w).Encode(api.Follow{State: api.FollowCurrent})
+		}
+	}))
+	defer server.Close()
+	var out strings.Builder
+	p := &program{Screen: show.Screen{Out: &out, Err: &out, Terminal: true, ErrColumns: func() int { return 120 }}}
+	code := p.run(t.Context(), []string{"cluster-ctl", "--host", server.URL, "follow", "check", "--wait", "/ipns/docs.example.org"})
+	if code != exitOK || !strings.Contains(out.String(), "1 of 2 copies") {
+		t.Errorf("exit code %d: %q", code, &out)
+	}
+}

@@ -46,6 +46,9 @@ func (p *program) get(c *cli.Context) error {
 	format := api.ArchiveFormat(c.String("format"))
 	archive := format == api.ArchiveTar || format == api.ArchiveCAR
 	target := extract.Target{Path: c.String("output"), Name: defaultName(c, path), Overwrite: c.Bool("force"), IgnoreUmask: c.Bool("preserve-permissions")}
+	if archive {
+		p.warnOfUnused(c, "on an archive", "preserve-permissions")
+	}
 	switch {
 	case !archive && format != "files":
 		return usagef("unknown format %q; use files, tar or car", format)

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -16,6 +18,9 @@ import (
 // maxUnstored is the number of pins that 'health check --stored' names.
 const maxUnstored = 100
 
+// trashBatch is the number of entries of a trash in one request for their copies.
+const trashBatch = 1000
+
 // storedReport is the result of 'health check --stored'.
 type storedReport struct {
 	Stored     bool          `json:"stored"`
@@ -23,6 +28,8 @@ type storedReport struct {
 	Pins       int           `json:"pins"`
 	Unstored   int           `json:"unstored"`
 	First      []unstoredPin `json:"first_unstored,omitempty"`
+	// FailedNodes names the peers whose IPFS node or its disk does not work. They still report their pins as pinned.
+	FailedNodes []string `json:"failed_nodes,omitempty"`
 }
 
 type unstoredPin struct {
@@ -32,6 +39,7 @@ type unstoredPin struct {
 	Copies    int     `json:"copies"`
 	Minimum   int     `json:"minimum"`
 	Problem   string  `json:"problem,omitempty"`
+	Trashed   bool    `json:"trashed,omitempty"`
 }
 
 // checkStored asks for the status of every pin. It goes through the namespaces one by one, because a pin can fail
@@ -46,21 +54,29 @@ func (p *program) checkStored(ctx context.Context) error {
 		return err
 	}
 	var names []string
+	hasTrash := map[string]bool{}
 	for namespace, err := range cluster.Namespaces(ctx) {
 		if err != nil {
 			return err
 		}
-		if namespace.Name != api.DefaultNamespace {
+		if hasTrash[namespace.Name] = namespace.Trash.Pins > 0; namespace.Name != api.DefaultNamespace {
 			names = append(names, namespace.Name)
 		}
 	}
 	var report storedReport
 	for _, name := range append(names, api.DefaultNamespace) {
-		if err := report.addNamespace(ctx, cluster.In(name), name); err != nil {
+		err := report.addNamespace(ctx, cluster.In(name), name)
+		if err == nil && hasTrash[name] {
+			err = report.addTrash(ctx, cluster, name)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	report.Stored = report.Unstored == 0
+	if err := report.addFailedNodes(ctx, p.cluster); err != nil {
+		return err
+	}
+	report.Stored = report.Unstored == 0 && len(report.FailedNodes) == 0
 	if err := show.One(&p.Screen, report, writeStored); err != nil || report.Stored {
 		return err
 	}
@@ -76,15 +92,63 @@ func (r *storedReport) addNamespace(ctx context.Context, cluster *client.Client,
 		if have.Releasing > 0 && have.Releasing == have.Total() && have.Info().Created.IsZero() {
 			continue // it was unpinned after it was listed
 		}
-		if r.Pins++; isStored(have) {
-			continue
-		}
-		if r.Unstored++; len(r.First) < maxUnstored {
-			r.First = append(r.First, unstoredPin{Cid: have.Pin.Cid, Namespace: name, Name: have.Pin.Name, Copies: have.Complete,
+		if r.Pins++; !isStored(have) {
+			r.addUnstored(unstoredPin{Cid: have.Pin.Cid, Namespace: name, Name: have.Pin.Name, Copies: have.Complete,
 				Minimum: minimumOf(have), Problem: have.Problem()})
 		}
 	}
 	return nil
+}
+
+func (r *storedReport) addUnstored(pin unstoredPin) {
+	if r.Unstored++; len(r.First) < maxUnstored {
+		r.First = append(r.First, pin)
+	}
+}
+
+// addTrash checks the entries of a namespace's trash. They have no status, but a restore can ask for their copies.
+func (r *storedReport) addTrash(ctx context.Context, cluster *client.Client, name string) error {
+	entries, err := collect(cluster.In(name).Trash(ctx, api.TrashQuery{}))
+	if err != nil {
+		return err
+	}
+	for batch := range slices.Chunk(entries, trashBatch) {
+		cids := make([]api.Cid, len(batch))
+		for i, entry := range batch {
+			cids[i] = entry.Cid
+		}
+		found, err := cluster.In(api.AllNamespaces).RestoreCheck(ctx, cids)
+		if err != nil {
+			return err
+		}
+		states := map[api.Cid]api.RestoreState{}
+		for _, state := range found {
+			states[state.Cid] = state
+		}
+		for _, entry := range batch {
+			state, exists := states[entry.Cid]
+			if !exists { // it was purged after it was listed
+				continue
+			}
+			if r.Pins++; state.Copies < max(1, state.Needed) {
+				r.addUnstored(unstoredPin{Cid: entry.Cid, Namespace: name, Name: entry.Options.Name, Copies: state.Copies, Minimum: max(1, state.Needed),
+					Trashed: true, Problem: "it is in the trash; 'cluster-ctl trash purge' removes it"})
+			}
+		}
+	}
+	return nil
+}
+
+func (r *storedReport) addFailedNodes(ctx context.Context, cluster *client.Client) error {
+	alerts, err := cluster.Alerts(ctx)
+	for _, alert := range alerts {
+		if alert.Name == api.AlertIPFS || alert.Name == api.AlertSick && alert.Cause == api.CauseSickDisk {
+			r.FailedNodes = append(r.FailedNodes, cmp.Or(alert.PeerName, alert.Peer.String()))
+		}
+	}
+	slices.Sort(r.FailedNodes)
+	r.FailedNodes = slices.Compact(r.FailedNodes)
+	return err
 }
 
 // minimumOf returns the copies that a pin asks for, even if it has fewer holders.
@@ -115,9 +179,15 @@ func writeStored(w io.Writer, r storedReport) {
 		fmt.Fprintf(w, "and %d more\n", more)
 	}
 	checked := english.Plural(r.Pins, "pin", "") + " in " + english.Plural(r.Namespaces, "namespace", "")
-	if r.Stored {
+	for _, name := range r.FailedNodes {
+		fmt.Fprintf(w, "the IPFS node of %s or its disk does not work, so its copies cannot be confirmed; see 'cluster-ctl health check'\n", show.Name(name))
+	}
+	switch {
+	case r.Stored:
 		fmt.Fprintf(w, "everything is stored: %s\n", checked)
-	} else {
+	case r.Unstored == 0:
+		fmt.Fprintf(w, "not confirmed: %s\n", checked)
+	default:
 		fmt.Fprintf(w, "not stored: %d of %s\n", r.Unstored, checked)
 	}
 }

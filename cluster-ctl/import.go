@@ -56,6 +56,7 @@ func importPinsCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
+			p.warnOfUnusedImportFlags(c)
 			deepest := options.Mode
 			options.Mode = "" // keep each pin's own mode, unless it is deeper
 			run := &importRun{program: p, options: options, deepest: deepest, existing: map[[16]byte]api.PinMode{}, sent: map[int]string{},
@@ -360,7 +361,7 @@ func isListFile(from string) bool {
 
 // runFromFile imports the pins of a file.
 func (r *importRun) runFromFile(c *cli.Context) error {
-	f, err := r.openList(c)
+	f, err := r.openList(c, false)
 	if err != nil {
 		return err
 	}
@@ -378,6 +379,9 @@ func (r *importRun) runFromFile(c *cli.Context) error {
 			line, err := record.BulkLine()
 			if err == nil && (line.Unpin || !line.Cid.Defined()) {
 				err = api.Errorf(api.CodeInvalid, "only pins of CIDs can be imported; 'cluster-ctl pin add --from' resolves paths")
+			}
+			if err == nil {
+				f.pins.WarnOfRepeat(record.Line, &api.BulkLine{Cid: line.Cid, Options: r.options.Under(line.Options)})
 			}
 			text := strings.TrimSpace(fmt.Sprintf("line %d %s", record.Line, line.Cid))
 			if !yield(source.Pin{Cid: line.Cid, Text: text, Options: line.Options, Err: err}, nil) {

@@ -3,8 +3,11 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"iter"
+	"net/http"
 	"net/http/httptest"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -60,6 +63,9 @@ func TestPastedLinks(t *testing.T) {
 		"ipfs://CID/c%20d":                            file("/c%20d"),
 		"https://gw.example/ipfs/CID/absent":          "",
 		"https://gw.example/ipfs/CID/...":             "",
+		"/ipfs/CID/b/#absent":                         "",
+		"/ipfs/CID/b/?":                               "",
+		"/ipfs/CID/!":                                 "",
 		"/ipfs/CID/#absent":                           "",
 		"https://u:s3cr3t@shop.example/CID?k=s3cr3t":  "",
 		"https://u:s3cr3t@gw.example/ipfs/x?k=s3cr3t": "",
@@ -78,5 +84,28 @@ func TestPastedLinks(t *testing.T) {
 		if code, out, problems := run(command, "<https://gw.example/ipfs/CID/>"); code != exitOK || !strings.Contains(out, storedCid) {
 			t.Errorf("%s: exit code %d, %q, %q", command, code, out, problems)
 		}
+	}
+}
+
+func TestDownloadLinkIsRevokedByItsURL(t *testing.T) {
+	var requests []string
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete {
+			requests = append(requests, path.Base(r.URL.Path))
+			w.WriteHeader(http.StatusNoContent)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(api.Capabilities{Routes: []api.RouteCapability{{Method: http.MethodDelete, Path: "/download-links/{id}"}}})
+	}))
+	defer server.Close()
+	for _, link := range []string{"12ab", "<https://api.example/download/a.zip?key=" + api.TokenPrefix + "12ab_34cd>."} {
+		var out bytes.Buffer
+		p := &program{Screen: show.Screen{Out: &out, Err: &out}}
+		if code := p.run(t.Context(), []string{"cluster-ctl", "--host", server.URL, "download-link", "revoke", link}); code != exitOK {
+			t.Errorf("%s: exit code %d: %s", link, code, &out)
+		}
+	}
+	if !slices.Equal(requests, []string{"12ab", "12ab"}) {
+		t.Errorf("revoked %q", requests)
 	}
 }

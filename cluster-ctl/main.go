@@ -75,6 +75,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	app.UseShortOptionHandling = !cliutil.Completing(args)
 	cliutil.Ignored{Warn: p.warn, UsesAll: func(flag string) bool { return flag == "key" && p.resumeKey != nil }}.Watch(app, args)
 	err := suggestions.Run(ctx, app, args)
+	p.warnOfHiddenRoots(err)
 	p.report(err)
 	if api.CodeOf(err) == api.CodeNotFound {
 		p.hintOtherForms(ctx)
@@ -115,20 +116,20 @@ func (p *program) app() *cli.App {
 // commands returns the top-level commands. Each needs an entry in commandGroups.
 func (p *program) commands() []*cli.Command {
 	return []*cli.Command{
-		idCommand(p),
-		group("peers", "List, drain and remove peers, and choose the voters", peersLsCommand(p), peersRmCommand(p),
-			peersPromoteCommand(p), peersDemoteCommand(p), peersAutoCommand(p), peersTransferCommand(p), peersDrainCommand(p)),
-		repairCommand(p),
-		maintenanceCommand(p),
-		rebalanceCommand(p),
+		p.withoutNamespace(idCommand(p)),
+		p.withoutNamespace(group("peers", "List, drain and remove peers, and choose the voters", peersLsCommand(p), peersRmCommand(p),
+			peersPromoteCommand(p), peersDemoteCommand(p), peersAutoCommand(p), peersTransferCommand(p), peersDrainCommand(p))),
+		p.withoutNamespace(repairCommand(p)),
+		p.withoutNamespace(maintenanceCommand(p)),
+		p.withoutNamespace(rebalanceCommand(p)),
 		scrubCommand(p),
-		disksCommand(p),
+		p.withoutNamespace(disksCommand(p)),
 		backupCommand(p),
-		workersCommand(p),
-		debugCommand(p),
+		p.withoutNamespace(workersCommand(p)),
+		p.withoutNamespace(debugCommand(p)),
 		usageCommand(p),
 		proofCommand(p),
-		policyCommand(p),
+		p.withoutNamespace(policyCommand(p)),
 		addCommand(p),
 		syncCommand(p),
 		group("upload", "List and cancel unfinished resumable uploads", uploadLsCommand(p), uploadCancelCommand(p)),
@@ -150,18 +151,18 @@ func (p *program) commands() []*cli.Command {
 		nameCommand(p),
 		followCommand(p),
 		distCommand(p),
-		namespaceCommand(p),
+		p.withoutNamespace(namespaceCommand(p)),
 		configCommand(p),
 		tokenCommand(p),
 		denyCommand(p),
 		orbitDBCommand(p),
 		webhookCommand(p),
 		auditCommand(p),
-		secretCommand(p),
-		group("ipfs", "Collect garbage, and manage the IPFS nodes' own pins", ipfsGCCommand(p), ipfsPinsCommand(p), ipfsUnpinCommand(p)),
+		p.withoutNamespace(secretCommand(p)),
+		p.withoutNamespace(group("ipfs", "Collect garbage, and manage the IPFS nodes' own pins", ipfsGCCommand(p), ipfsPinsCommand(p), ipfsUnpinCommand(p))),
 		benchCommand(p),
-		versionCommand(p),
-		healthCommand(p),
+		p.withoutNamespace(versionCommand(p)),
+		p.withoutNamespace(healthCommand(p)),
 		completionCommand(),
 		loginCommand(p),
 		logoutCommand(p),

@@ -3,13 +3,12 @@ package main
 import (
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 func nameCommand(p *program) *cli.Command {
@@ -30,14 +29,7 @@ func (p *program) printOwnedName(c *cli.Context, name api.OwnedName, err error) 
 	return printResult(&p.Screen, name, err, show.OwnedName)
 }
 
-// warnOfTTL looks at the stored name, because a request may set one of the two times and keep the other.
-func (p *program) warnOfTTL(name api.OwnedName) {
-	if name.TTLSeconds > name.LifetimeSeconds {
-		text := func(seconds int64) string { return syntax.DurationText(time.Duration(seconds) * time.Second) }
-		p.warn(fmt.Sprintf("the TTL of %s is %s, but its records are valid for only %s, so a cached one can expire; "+
-			"publish it with a shorter --ttl or a longer --lifetime", show.Name(name.Label), text(name.TTLSeconds), text(name.LifetimeSeconds)))
-	}
-}
+func (p *program) warnOfTTL(name api.OwnedName) { p.warn(ops.TTLWarning(name)) }
 
 // labelAnd returns a command's two arguments, of which what describes the second.
 func labelAnd(c *cli.Context, what string) (label, second string, _ error) {

@@ -79,7 +79,7 @@ func namespaceCreateCommand(p *program) *cli.Command {
 				return err
 			}
 			namespace, err := p.cluster.CreateNamespace(c.Context, name, settings)
-			return p.printNamespace(namespace, err)
+			return p.printChangedNamespace(settings, namespace, err)
 		},
 	}
 }
@@ -102,7 +102,7 @@ func namespaceUpdateCommand(p *program) *cli.Command {
 				return usagef("nothing to change; give a flag such as --max-bytes 10GiB")
 			}
 			namespace, err := p.cluster.UpdateNamespace(c.Context, name, change)
-			return p.printNamespace(namespace, err)
+			return p.printChangedNamespace(change, namespace, err)
 		},
 	}
 }
@@ -125,6 +125,13 @@ func namespaceLsCommand(p *program) *cli.Command {
 			return p.printNamespace(namespace, err)
 		},
 	})
+}
+
+func (p *program) printChangedNamespace(change api.NamespaceChange, namespace api.Namespace, err error) error {
+	if err == nil {
+		p.warn(ops.NamespaceWarning(ops.NamespaceRequest{Change: change}, namespace))
+	}
+	return p.printNamespace(namespace, err)
 }
 
 func (p *program) printNamespace(namespace api.Namespace, err error) error {

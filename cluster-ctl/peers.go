@@ -57,6 +57,7 @@ func peersRmCommand(p *program) *cli.Command {
 				return err
 			}
 			if c.Bool("warnings-only") {
+				p.warnOfUnused(c, "with --warnings-only", "force")
 				warnings, err := p.cluster.RemovalWarnings(c.Context, id)
 				return printResult(&p.Screen, warnings, err, func(w io.Writer, warnings []string) {
 					if len(warnings) == 0 {

@@ -50,6 +50,7 @@ func (p *program) pinFrom(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	p.warnOfUnused(c, "with --from", "no-status")
 	run, input, err := p.newBulkRun(c, api.StatusPinned)
 	if err != nil {
 		return err

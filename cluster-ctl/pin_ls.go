@@ -56,6 +56,7 @@ func (p *program) listPins(c *cli.Context) error {
 	if c.Bool("size") {
 		return usagef("--size applies only to lists; 'cluster-ctl status CID' shows the size of one pin")
 	}
+	p.warnOfUnused(c, "with a CID", "filter")
 	cid, err := cidArg(c)
 	if err != nil {
 		return err

@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -27,7 +26,7 @@ func pinRmCommand(p *program) *cli.Command {
 		ArgsUsage: "CID|PATH",
 		Description: "Removes the pin from the namespace. With --name, the CID stays pinned under its other names. " +
 			"Without, it loses them all; but if it has several and is a version of a sync or a follow, that needs --force. " +
-			"With --from, such a CID loses only the name on its line. " +
+			"With --from, such a CID loses only the name on its line, and so does any CID whose line has one of its older names. " +
 			"If the namespace has a trash, the pin goes there, and 'cluster-ctl trash restore CID' brings it back. " +
 			"Blocks that no other pin needs stay on disk until 'cluster-ctl ipfs gc' runs " +
 			"or a peer is low on space.\n\nExamples:\n  cluster-ctl pin rm CID\n  cluster-ctl pin rm --name photos\n  cluster-ctl pin rm --from cids.txt --dry-run",
@@ -118,6 +117,7 @@ func (p *program) unpinFrom(c *cli.Context) error {
 	if c.IsSet("name") {
 		return usagef("specify either --name or --from, not both")
 	}
+	p.warnOfUnused(c, "with --from", "no-status")
 	run, input, err := p.newBulkRun(c, api.StatusUnpinned)
 	if err != nil {
 		return err
@@ -209,24 +209,25 @@ func (q *unpinConfirmer) lines(of iter.Seq[api.BulkLine]) iter.Seq[api.BulkLine]
 	}
 }
 
-// handleResult consumes the next result, and returns its line and whether that must be sent again.
-func (q *unpinConfirmer) handleResult(result client.BulkResult) (line api.BulkLine, again bool, _ error) {
+// handleResult consumes the next result, and reports whether its line must be sent again.
+func (q *unpinConfirmer) handleResult(result client.BulkResult) (again bool, _ error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	line, q.sent = q.sent[0], q.sent[1:]
+	line := q.sent[0]
+	q.sent = q.sent[1:]
 	if result.Err == nil || result.Err.Code != api.CodeUnconfirmed {
-		return line, false, nil
+		return false, nil
 	}
 	if line.Confirm == q.token && q.refusal == nil {
 		if line.Confirm == result.Err.Confirm {
-			return line, false, result.Err // rejected despite the right token
+			return false, result.Err // rejected despite the right token
 		}
 		if q.refusal = q.prompt(result.Err); q.refusal == nil {
 			q.token = result.Err.Confirm
 		}
 	}
 	q.retry = append(q.retry, line)
-	return line, true, nil
+	return true, nil
 }
 
 // declined returns the refusal that the user has not confirmed, or nil. It accepts a nil receiver.
@@ -235,24 +236,6 @@ func (q *unpinConfirmer) declined() error {
 		return nil
 	}
 	return q.refusal
-}
-
-// unpinListedName removes the name that a line gives, if the unpin of its CID has left it pinned, and returns the
-// result to show. A CID with several names is only unpinned by name.
-func (p *program) unpinListedName(ctx context.Context, line api.BulkLine, result client.BulkResult) client.BulkResult {
-	if line.Options.Name == "" || line.Claim != nil || result.Warning() == "" {
-		return result
-	}
-	named, err := p.cluster.UnpinPath(ctx, line.Cid.String(), client.UnpinOptions{Name: line.Options.Name, Force: line.Force})
-	if err != nil { // the warning says what keeps the CID
-		return result
-	}
-	result.JSON, _ = json.Marshal(named.Pin) // it was just decoded
-	if named.Warning != "" {
-		warning, _ := json.Marshal(named.Warning) // strings always encode
-		result.JSON = fmt.Appendf(result.JSON[:len(result.JSON)-1], `,"warning":%s}`, warning)
-	}
-	return result
 }
 
 // retryLines returns the lines to send again, or nil if there are none. It accepts a nil receiver.

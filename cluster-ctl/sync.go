@@ -34,7 +34,8 @@ func syncCommand(p *program) *cli.Command {
 		Usage:     "Upload a directory's changes; with --publish, publish a site",
 		ArgsUsage: "PATH",
 		Description: "Pins a directory or file as the newest version of --name, with the CID that 'add -r' gives. It sends only the blocks that " +
-			"the earlier versions lack. Those are unpinned once the new one has enough copies; pins that sync did not make are never changed. " +
+			"the earlier versions lack. Those are unpinned once the new one has enough copies, or unpublished ones earlier if --publish needs their room in the quota; " +
+			"pins that sync did not make are never changed. " +
 			"Each version has the pin options of its own run. To resume an interrupted run, repeat the command.\n\n" +
 			"Examples:\n  cluster-ctl sync ./site --name website\n  cluster-ctl sync ./site --name website --keep 3 --publish www\n" +
 			"  cluster-ctl sync --list --name website",
@@ -111,24 +112,10 @@ func (p *program) sync(c *cli.Context) error {
 		return err
 	}
 	options.Ignore = rules.Ignores
-	progress := syncProgress{screen: &p.Screen, bar: &show.Progress{}}
 	quiet := c.Bool("quieter")
-	options.Progress = func(now dirsync.Progress) {
-		if now.Blocks == largeSyncBlocks && os.Getenv("GOGC") == "" {
-			debug.SetGCPercent(largeSyncGCPercent)
-		}
-		if !quiet && p.Draws() {
-			progress.update(now)
-		}
-	}
-	options.Retrying = func(cause error) {
-		progress.total = 0 // the count goes back, which needs a new bar
-		if !p.JSON {
-			_ = progress.bar.Aside(func() error { p.warn(retryNotice(cause)); return nil })
-		}
-	}
+	done := p.showSync(&options, quiet)
 	result, err := dirsync.Run(c.Context, p.cluster, options)
-	progress.bar.Close()
+	done()
 	if errors.Is(err, dirsync.ErrEmpty) {
 		return usagef("%v", err)
 	}
@@ -155,6 +142,38 @@ func (p *program) sync(c *cli.Context) error {
 	}
 	added := addRun{program: p, last: api.AddedOutput{Cid: result.Cid}}
 	return added.waitForRoot(c.Context, waitOptions{target: api.StatusPinned, wait: true, timeout: c.Duration("wait-timeout")})
+}
+
+// showSync makes a run show its progress, its retries and its waits, until done is called.
+func (p *program) showSync(options *dirsync.Options, quiet bool) (done func()) {
+	progress := syncProgress{screen: &p.Screen, bar: &show.Progress{}}
+	note := func(print func()) {
+		if !p.JSON {
+			_ = progress.bar.Aside(func() error { print(); return nil })
+		}
+	}
+	waiting := &silence{notify: func() { note(func() { p.Notef(silenceNotice) }) }}
+	options.Asking = waiting.restart
+	options.Progress = func(now dirsync.Progress) {
+		if waiting.stop(); now.Sending { // the update may replace the bar
+			defer waiting.restart()
+		}
+		if now.Blocks == largeSyncBlocks && os.Getenv("GOGC") == "" {
+			debug.SetGCPercent(largeSyncGCPercent)
+		}
+		if !quiet && p.Draws() {
+			progress.update(now)
+		}
+	}
+	options.Retrying = func(cause error) {
+		waiting.stop()
+		progress.total = 0 // the count goes back, which needs a new bar
+		note(func() { p.warn(retryNotice(cause)) })
+	}
+	return func() {
+		waiting.stop()
+		progress.bar.Close()
+	}
 }
 
 // retryNotice omits that the outcome of a broken request is unknown, because the run finds that out itself.

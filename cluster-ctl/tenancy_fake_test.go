@@ -72,6 +72,8 @@ func (f *fakeTenancy) store(n api.Namespace, change api.NamespaceChange) api.Nam
 	assign(&n.Quota.MaxRate, change.MaxRate)
 	assign(&n.Quota.MaxReplication, change.MaxReplication)
 	assign(&n.UnpinGuard, change.UnpinGuard)
+	assign(&n.Erasure, change.Erasure)
+	assign(&n.ErasureMinSize, change.ErasureMinSize)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.namespaces[n.Name] = n

@@ -15,7 +15,7 @@ import (
 
 func tokenCommand(p *program) *cli.Command {
 	return group("token", "Manage API tokens (for join tokens, see 'cluster-service token')",
-		tokenCreateCommand(p), tokenLsCommand(p), tokenRevokeCommand(p))
+		tokenCreateCommand(p), tokenLsCommand(p), p.withoutNamespace(tokenRevokeCommand(p)))
 }
 
 func tokenCreateCommand(p *program) *cli.Command {

@@ -110,7 +110,8 @@ func trashRestoreCommand(p *program) *cli.Command {
 		Name:      "restore",
 		Usage:     "Pin entries of the trash again, with all their options and metadata",
 		ArgsUsage: "[CID...]",
-		Description: trashArgsHelp + "An entry that a quota or a deny rule refuses stays in the trash, and the others are restored.\n\n" +
+		Description: trashArgsHelp + "An entry that a quota or a deny rule refuses stays in the trash, and the others are restored. " +
+			"No quota refuses a version that sync has retired.\n\n" +
 			"Examples:\n  cluster-ctl trash restore CID\n  cluster-ctl trash restore --since 1h",
 		Flags: trashFilterFlags(&cli.BoolFlag{Name: "all", Usage: "restore every entry"}),
 		Action: func(c *cli.Context) error {
@@ -119,6 +120,7 @@ func trashRestoreCommand(p *program) *cli.Command {
 				return err
 			}
 			result, err := p.cluster.RestoreTrash(c.Context, selection)
+			p.warn(result.Warning)
 			return p.printTrashResult("restored", result, err)
 		},
 	}

@@ -1,32 +1,53 @@
 package main
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
 
 // warnOfUnused names those of the flags that were given, although they have no effect under a condition.
 func (p *program) warnOfUnused(c *cli.Context, condition string, flags ...string) {
-	given := slices.DeleteFunc(flags, func(name string) bool { return !c.IsSet(name) })
-	if len(given) > 0 {
-		p.warn("these flags have no effect " + condition + ": --" + strings.Join(given, ", --"))
-	}
+	p.warn(cliutil.Unused(c, condition, flags...))
 }
 
+// warnOfUnusedAddFlags covers the flags that the peer does not see. It names the others; see ops.AddWarning.
 func (p *program) warnOfUnusedAddFlags(c *cli.Context) {
-	if c.Bool("no-pin") {
-		// The others choose the peers that get the blocks.
-		p.warnOfUnused(c, "with --no-pin", "name", "metadata", "expire-in", "protect", "priority", "origins", "max-depth")
-	}
 	if c.String("format") == "car" {
-		p.warnOfUnused(c, "on a CAR, whose blocks are stored as they are", "cid-profile", "layout", "chunker", "raw-leaves", "cid-version", "hash",
-			"hidden", "ignore", "ignore-rules-path")
+		p.warnOfUnused(c, "on a CAR, whose blocks are stored as they are", "hidden", "ignore", "ignore-rules-path")
+	} else {
+		p.warnOfUnused(c, "without --format car", "complete")
 	}
 }
 
 // warnOfUnusedListFlags omits --key, which may name the key of a certificate.
 func (p *program) warnOfUnusedListFlags(c *cli.Context) {
 	p.warnOfUnused(c, "without --from", "part", "resume-from")
+}
+
+func (p *program) warnOfUnusedImportFlags(c *cli.Context) {
+	file := c.IsSet("from") && isListFile(c.String("from"))
+	if !file {
+		p.warnOfUnused(c, "without a file", "part")
+	}
+	if file || c.Bool("from-node") {
+		p.warnOfUnused(c, "without a URL", "from-token", "include-failed")
+	}
+}
+
+// withoutNamespace makes a command and its subcommands, none of which may act in a namespace, warn of --namespace.
+func (p *program) withoutNamespace(command *cli.Command) *cli.Command {
+	cliutil.Walk([]*cli.Command{command}, func(command *cli.Command) {
+		action := command.Action
+		if action == nil {
+			return
+		}
+		command.Action = func(c *cli.Context) error {
+			if namespaceOnCommandLine(c) {
+				p.warn("--namespace has no effect on '" + c.Command.HelpName + "'")
+			}
+			return action(c)
+		}
+	})
+	return command
 }

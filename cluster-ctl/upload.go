@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 func uploadURLCommand(p *program) *cli.Command {
@@ -35,6 +36,7 @@ func uploadURLCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
+			p.warn(ops.AddWarning(params))
 			created, err := p.cluster.CreateUploadURL(c.Context, params, c.Duration("expiry"))
 			return printResult(&p.Screen, created, err, func(w io.Writer, u api.UploadURL) { fmt.Fprintln(w, u.URL) })
 		},

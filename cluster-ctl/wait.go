@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize/english"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/held"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/pinwait"
 )
 
@@ -86,11 +88,21 @@ func (p *program) changePin(c *cli.Context, until api.TrackerStatus, do func() (
 	if err != nil {
 		return err
 	}
-	p.warn(result.Warning)
+	switch {
+	case until != api.StatusUnpinned || !isOnlyPublished(result.Pin) || wait.wait || c.Bool("force") || p.JSON:
+		p.warn(result.Warning)
+	case p.Terminal && result.Warning != "": // leaving a published upload to its name is ordinary, and the printed pin shows that name
+		p.Notef("%s", show.Sentence(result.Warning))
+	}
 	if until == api.StatusUnpinned && result.Warning != "" { // something else keeps the CID pinned
 		wait.wait = false
 	}
 	return p.afterChange(c.Context, result.Pin, wait)
+}
+
+// isOnlyPublished reports whether a pin is that with which an IPNS name keeps its target indefinitely.
+func isOnlyPublished(pin api.Pin) bool {
+	return strings.HasPrefix(pin.Name, held.TargetPrefix) && pin.Metadata["holdfast-name"] != "" && pin.ExpireAt.IsZero()
 }
 
 // warn prints a warning, if there is one, to stderr. Like an error, it is JSON with --enc json.
@@ -186,6 +198,7 @@ func watchFlags() []cli.Flag {
 // watch calls draw once, or repeatedly with --watch. Transient errors are printed and do not end the loop.
 func (p *program) watch(c *cli.Context, draw func(*show.Screen) error) error {
 	if !c.Bool("watch") {
+		p.warnOfUnused(c, "without --watch", "interval")
 		return draw(&p.Screen)
 	}
 	if p.CSV {

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 )
 
@@ -155,6 +156,9 @@ func joinAddresses(c *cli.Context) (all []string) {
 func (p program) openDataDir(c *cli.Context, settings *config.Effective, logger *slog.Logger) (datadir.Peer, *join.Secret, error) {
 	dir := c.String("dir")
 	if !c.Bool("init") {
+		if text := cliutil.Unused(c, "without --init", "founder"); text != "" {
+			logger.Warn(text)
+		}
 		loaded, err := datadir.Load(dir)
 		return loaded, nil, err
 	}

@@ -28,12 +28,17 @@ func (e environment) settings(c *cli.Context) (config.Effective, error) {
 }
 
 // checkVariables returns an error for unknown variables that look security-related, and warnings
-// for other unknown ones.
+// for other unknown ones and for certificates that SSL_CERT_FILE fails to supply.
 func (e environment) checkVariables() ([]string, error) {
 	if e.all == nil {
 		return nil, nil
 	}
-	return config.CheckEnvironment(e.all())
+	warnings, err := config.CheckEnvironment(e.all())
+	roots, _ := e.lookup(textfile.RootsVariable)
+	if text := textfile.RootsWarning(roots); text != "" {
+		warnings = append(warnings, text)
+	}
+	return warnings, err
 }
 
 // deploymentSecret reads the shared secret that admits peers from CLUSTER_SECRET or

@@ -17,3 +17,14 @@ func TestRepeatedFlags(t *testing.T) {
 		t.Errorf("%.300s", out)
 	}
 }
+
+func TestFlagsThatNeedAnother(t *testing.T) {
+	for line, want := range map[string]string{
+		"daemon --founder a":                      "without --init: --founder",
+		"leave --timeout 1ms --service-account a": "without --if-scaled-down: --service-account",
+	} {
+		if out, _ := runWith(t, append(strings.Fields(line), "--dir", t.TempDir())...); !strings.Contains(out, want) {
+			t.Errorf("%s: got %q, want %q", line, out, want)
+		}
+	}
+}

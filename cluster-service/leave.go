@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
 )
 
@@ -35,6 +36,8 @@ func leaveCommand(p program) *cli.Command {
 			var in *kube.Pod
 			if c.Bool("if-scaled-down") {
 				in = p.pod(c.String("service-account"))
+			} else if text := cliutil.Unused(c, "without --if-scaled-down", "service-account"); text != "" {
+				fmt.Fprintln(p.err, "warning:", text)
 			}
 			return p.leave(c, in)
 		},

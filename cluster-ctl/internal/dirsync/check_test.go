@@ -93,7 +93,13 @@ func testTrashInQuota(t *testing.T, u *user) {
 		u.wantVersions(u.sync().Cid)
 	}
 	u.writeRandom("f", 100)
-	u.wantOutcome("one version and one in the trash", api.CodeOverQuota)
+	u.wantOutcome("one version and a retired one in the trash", "")
+	u.writeRandom("f", 100)
+	must(u.Unpin(t.Context(), u.sync().Cid))(t)
+	u.writeRandom("f", 100)
+	u.sync()
+	u.writeRandom("f", 100)
+	u.wantOutcome("one version and an unpinned one in the trash", api.CodeOverQuota)
 }
 
 func testWeakerOptions(t *testing.T, u *user) {

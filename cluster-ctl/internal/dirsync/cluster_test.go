@@ -81,10 +81,11 @@ type user struct {
 	random          *rand.ChaCha8
 	beforeWrite     func() error
 	uploaded        uint64
+	heldBack        map[api.Cid]bool // the versions that wantKept has stored
 }
 
 func newUser(t *testing.T, addr, suffix string) *user {
-	u := &user{t: t, addr: addr, namespace: strings.ToLower(filepath.Base(t.Name())) + suffix, beforeWrite: func() error { return nil },
+	u := &user{t: t, heldBack: map[api.Cid]bool{}, addr: addr, namespace: strings.ToLower(filepath.Base(t.Name())) + suffix, beforeWrite: func() error { return nil },
 		admin:   must(client.New(client.Config{Addrs: []string{addr}}))(t),
 		Options: Options{Path: t.TempDir(), Params: api.NewAddParams(), Keep: 1, PartBytes: 32 << 10}}
 	var seed [32]byte

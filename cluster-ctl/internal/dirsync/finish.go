@@ -41,6 +41,7 @@ func (r *run) finish(ctx context.Context) error {
 			return fmt.Errorf("cannot publish it: %w", err)
 		}
 	}
+	r.dropHeldBack(ctx, pins)
 	if r.doubt.reason != "" || len(r.surplus(pins, r.result.Cid)) == 0 {
 		return nil
 	}
@@ -50,6 +51,29 @@ func (r *run) finish(ctx context.Context) error {
 	}
 	r.noteRetired(old)
 	return nil
+}
+
+// makeRoom follows a refusal by the quota. It has the versions retired early that the run would retire at its end,
+// except the published one, if the new one then fits. It reports whether any has gone.
+func (r *run) makeRoom(ctx context.Context, pins []api.SyncVersion) (bool, error) {
+	root, _, _ := strings.Cut(strings.TrimPrefix(string(r.published), "/ipfs/"), "/")
+	published, err := api.ParseCid(root)
+	if err != nil || !published.Defined() || r.doubt.reason != "" || len(r.surplus(pins, r.result.Cid)) == 0 {
+		return false, nil
+	}
+	old, err := r.cluster.SyncRetire(ctx, api.SyncRetention{Name: r.Params.Name, Keep: r.Keep, Force: r.Force,
+		Published: published, Size: r.tree.bytes})
+	if code := api.CodeOf(err); code == api.CodeUnsupported || code == api.CodeInvalid { // the peer is older
+		return false, nil
+	}
+	before := len(r.result.Retired)
+	for _, v := range old {
+		if v.Retired {
+			r.result.Retired = append(r.result.Retired, v.Cid)
+			r.warn(fmt.Sprintf("the unpublished version %s was retired before the upload, to make room in the quota", v.Cid))
+		}
+	}
+	return len(r.result.Retired) > before, err
 }
 
 // pinsTarget is false for a name that was last published with --no-pin.

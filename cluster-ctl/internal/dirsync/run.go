@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dagbuild"
 	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -26,6 +27,7 @@ type Cluster interface {
 	List(ctx context.Context, path string, page api.Page) iter.Seq2[api.Entry, error]
 	OwnedName(context.Context, string) (api.OwnedName, error)
 	PublishOwnedName(context.Context, api.NamePublish) (api.OwnedName, error)
+	UnpinPath(context.Context, string, client.UnpinOptions) (api.PinResult, error)
 	SyncVersions(context.Context, string) ([]api.SyncVersion, error)
 	SyncCheck(ctx context.Context, pin api.SyncPin, version api.Cid, size uint64) (api.SyncCheck, error)
 	SyncLinks(context.Context, api.Cid, []string) iter.Seq2[api.BlockLinks, error]
@@ -47,11 +49,12 @@ type Options struct {
 	Verify    bool           // reuse the blocks of a pin only after its holders have hashed them
 	PartBytes uint64         // size of the first parts; 0 means 8 MiB
 	Progress  func(Progress) // never called concurrently; may be nil
+	Asking    func()         // called before each attempt of a step that waits for the cluster; may be nil
 	Retrying  func(error)    // called when a step first fails and will be repeated; may be nil
 
-	Ignore  func(below string, isDir bool) bool // as in filetree.Options
-	Settle  time.Duration                       // as in filetree.Options; it also scales the pause between scans
-	Writers *filetree.Writers                   // as in filetree.Options
+	Ignore  func(root, below string, isDir bool) bool // as in filetree.Options
+	Settle  time.Duration                             // as in filetree.Options; it also scales the pause between scans
+	Writers *filetree.Writers                         // as in filetree.Options
 }
 
 // Progress counts the bytes that have been read, and then those that have been sent.
@@ -83,6 +86,8 @@ type Result struct {
 const (
 	maxScans    = 3  // of files that keep changing
 	maxFailures = 10 // of one step; the pauses outlast the detection of a lost peer
+	// maxFailing ends the repetition of a step whose attempts each wait for long before they fail.
+	maxFailing = time.Minute
 )
 
 // ErrEmpty guards against replacing a version with the output of a failed build, or with an unused mount point.
@@ -103,6 +108,7 @@ type run struct {
 	mostFiles, mostBytes uint64 // of any scan
 	deleted              bool   // a scan ended with filetree.ErrDeleted
 	doubt                doubt
+	marked               bool // the version is stored with managed.SyncHeldBackKey
 
 	failures     int    // of the current step
 	sent, toSend uint64 // bytes of blocks
@@ -113,7 +119,7 @@ type run struct {
 }
 
 // Run makes the files at o.Path the newest version of their name. After an error, the older versions are still
-// pinned unless the new one is complete, and the next run continues.
+// pinned unless the new one is complete or makeRoom has retired them, and the next run continues.
 func Run(ctx context.Context, cluster Cluster, o Options) (Result, error) {
 	format, err := dagbuild.NewFormat(o.Params)
 	if err != nil {
@@ -128,6 +134,9 @@ func Run(ctx context.Context, cluster Cluster, o Options) (Result, error) {
 		return r.result, err
 	}
 	if err := r.scanAndStore(ctx, &format); err != nil {
+		if !o.DryRun && len(r.result.Retired) > 0 {
+			err = fmt.Errorf("the unpublished versions %v were retired to make room, but: %w", r.result.Retired, err)
+		}
 		return r.result, err
 	}
 	for _, text := range r.tree.Warnings {
@@ -191,6 +200,9 @@ func (r *run) store(ctx context.Context) error {
 	if err == nil {
 		r.doubt, err = r.checkSource(ctx, pins)
 	}
+	if err == nil {
+		r.marked, err = r.holdsBack(ctx, pins)
+	}
 	if err == nil && r.refusal == nil {
 		err = r.refuse(r.checkScopes(pins, r.result.Cid))
 	}
@@ -222,21 +234,36 @@ func (r *run) store(ctx context.Context) error {
 			r.distrusted[pin] = true
 		}
 	}
-	if api.CodeOf(err) == api.CodeOverQuota && r.result.Previous.Defined() {
-		r.warn("the quota must hold the new version in full beside the previous one, however little has changed")
+	if api.CodeOf(err) != api.CodeOverQuota || !r.result.Previous.Defined() {
+		return err
 	}
+	if made, failure := r.makeRoom(ctx, pins); failure != nil {
+		return failure
+	} else if made {
+		r.sent = 0
+		return r.store(ctx)
+	}
+	r.warn("the quota must hold the new version in full beside the previous one, however little has changed")
 	return err
 }
 
 func (r *run) pin() api.SyncPin {
-	return api.SyncPin{Options: r.Params.PinOptions, ExpireIn: r.Params.ExpireIn}
+	pin := api.SyncPin{Options: r.Params.PinOptions, ExpireIn: r.Params.ExpireIn}
+	if r.marked {
+		pin.Options.Metadata = withMark(pin.Options.Metadata)
+	}
+	return pin
 }
 
 // retry repeats a step after the loss of a peer or a concurrent change.
 func (r *run) retry(ctx context.Context, step func(context.Context) error) error {
 	passing := []api.Code{api.CodeUnavailable, api.CodeNoLeader, api.CodeUnknownOutcome, api.CodeRateLimited, api.CodeConflict}
 	pause := backoff.New(100*time.Millisecond, 4*time.Second)
+	var firstFailure time.Time
 	for r.failures = 0; ; {
+		if r.Asking != nil {
+			r.Asking()
+		}
 		before := r.sent
 		err := step(ctx)
 		if ctx.Err() != nil || !mayBeOlderPeer(err) && !slices.Contains(passing, api.CodeOf(err)) {
@@ -249,7 +276,10 @@ func (r *run) retry(ctx context.Context, step func(context.Context) error) error
 		if r.failures == 0 && r.Retrying != nil && !errors.Is(err, api.ErrConflict) { // a conflict is resolved at once
 			r.Retrying(err)
 		}
-		if r.failures++; r.failures == maxFailures || !pause.Wait(ctx) {
+		if r.failures++; r.failures == 1 {
+			firstFailure = time.Now()
+		}
+		if r.failures == maxFailures || time.Since(firstFailure) >= maxFailing || !pause.Wait(ctx) {
 			return err
 		}
 	}

@@ -27,7 +27,7 @@ func TestSync(t *testing.T) {
 		"trash-in-quota": testTrashInQuota, "just-stored": testJustStored, "weaker-options": testWeakerOptions, "cancelled": testCancelled,
 		"shared-content": testSharedContent, "shared-version": testSharedVersion, "kept-copies": testKeptCopies,
 		"torn": testTorn, "unbuilt": testUnbuilt, "temporary": testTemporaryFiles, "deleted": testDeleted,
-		"growing": testGrowing, "emptied-file": testEmptiedFile,
+		"growing": testGrowing, "open-file": testOpenFile, "emptied-file": testEmptiedFile,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -59,7 +60,7 @@ func (r *run) compareSource(ctx context.Context, live string) (reason string, _ 
 	switch t := r.tree; {
 	case t.files == 0:
 		return "the directory has no files", nil
-	case len(t.Incomplete) > 0:
+	case t.Changed || r.resizedWhileOpen(ctx, live):
 		return "files are still being written", nil
 	case r.deleted || t.files < r.mostFiles/2 && t.bytes < r.mostBytes/2:
 		return "files were deleted or replaced during the run", nil
@@ -82,6 +83,15 @@ func (r *run) compareSource(ctx context.Context, live string) (reason string, _ 
 		return fmt.Sprintf("the source looks unbuilt: %s is missing, empty or a link, unlike in %s", indexPage, live), nil
 	}
 	return "", r.passing(err) // a version that stays unreadable must not prevent its repair
+}
+
+// resizedWhileOpen reports whether a file that is open for writing may have another size than at a path. One of the
+// same size is rather a database or a quiet log than a partial copy.
+func (r *run) resizedWhileOpen(ctx context.Context, live string) bool {
+	return slices.ContainsFunc(r.tree.Open, func(file filetree.OpenFile) bool {
+		entry, err := r.lookUp(ctx, path.Join(live, filetree.Below(r.Path, file.Path)))
+		return err != nil || entry.Size != uint64(file.Size)
+	})
 }
 
 // passing returns the error of a lookup if another attempt is worthwhile, and otherwise nil.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
 )
 
 func (u *user) remove(name string) error { return os.RemoveAll(filepath.Join(u.Path, name)) }
@@ -30,8 +32,16 @@ func (u *user) wantKept(warning string) Result {
 	got := must(u.try())(u.t)
 	after := must(u.SyncVersions(u.t.Context(), u.Params.Name))(u.t)
 	for _, old := range live {
+		if u.heldBack[old.Cid] {
+			continue
+		}
 		u.expect(slices.ContainsFunc(after, func(v api.SyncVersion) bool { return v.Cid == old.Cid && !v.Retired }), warning+": kept", got)
 	}
+	if !u.DryRun && !slices.ContainsFunc(live, func(v api.SyncVersion) bool { return v.Cid == got.Cid }) {
+		u.heldBack[got.Cid] = true
+	}
+	held := slices.DeleteFunc(slices.Clone(after), func(v api.SyncVersion) bool { return !u.heldBack[v.Cid] || v.Retired })
+	u.expect(u.Keep == 0 || len(held) <= u.Keep, warning+": bounded", got)
 	u.expect(u.DryRun || after[0].Cid == got.Cid, warning+": stored", got)
 	u.expect(len(got.Retired) == 0 && got.Published == "" && target() == published, warning+": replaced", got)
 	u.expect(strings.Contains(fmt.Sprint(got.Warnings), warning) && strings.Contains(fmt.Sprint(got.Warnings), "--force"), warning, got)
@@ -104,8 +114,9 @@ func testUnbuilt(t *testing.T, u *user) {
 	u.wantKept("looks unbuilt")
 	u.Force = true
 	u.sync()
+	clear(u.heldBack)
 	u.writeRandom(".gitignore", 10)
-	u.Force, u.Ignore = false, func(below string, _ bool) bool { return below == "assets/a" }
+	u.Force, u.Ignore = false, func(_, below string, _ bool) bool { return below == "assets/a" }
 	u.wantKept("only empty files")
 	for _, u.Force = range []bool{true, false} { // dot files may follow dot files
 		u.writeRandom(".gitignore", 10)
@@ -150,4 +161,23 @@ func testDeleted(t *testing.T, u *user) {
 		}
 		u.wantKept("during the run")
 	}
+}
+
+// A file that a program keeps open holds back a version only if it has another size than in the live one.
+func testOpenFile(t *testing.T, u *user) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux shows which files are open")
+	}
+	u.Publish, u.Writers = must(u.CreateOwnedName(t.Context(), "www"))(t).Label, &filetree.Writers{}
+	u.write("log", []byte("quiet"))
+	log := must(os.OpenFile(filepath.Join(u.Path, "log"), os.O_WRONLY|os.O_APPEND, 0))(t)
+	defer log.Close()
+	for range 2 {
+		u.writeRandom("data", 100)
+		got := must(u.try())(t)
+		u.expect(got.Published != "" && strings.Contains(fmt.Sprint(got.Warnings), "open for writing"), "a quiet log", got)
+		u.wantVersions(got.Cid)
+	}
+	must(log.WriteString(", and half a li"))(t)
+	u.wantKept("open for writing")
 }

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -123,5 +124,60 @@ func TestRulesAgreeWithGit(t *testing.T) {
 	}
 	if min(verdicts[true], verdicts[false]) < *rounds*len(entries)/10 {
 		t.Errorf("the generated cases are one-sided: %v", verdicts)
+	}
+}
+
+// The added directory has a file of rules, and so have its parent, one of its subdirectories and a sibling.
+func TestPlacedRulesAgreeWithGit(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the names need a file system that compares bytes")
+	}
+	g, repo := generator{rand.New(rand.NewPCG(*seed, 1))}, t.TempDir()
+	root := filepath.Join(repo, "site")
+	git(t, repo, "", "init", "--quiet")
+	if err := errors.Join(os.MkdirAll(filepath.Join(root, "sub"), 0o700), os.Mkdir(filepath.Join(repo, "other"), 0o700),
+		os.WriteFile(filepath.Join(root, "kept"), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	entries, input := map[string]bool{"sub": true}, "./site\x00./site/kept\x00"
+	for _, dir := range []string{"", "sub/"} {
+		for at, isDir := range g.tree(t, filepath.Join(root, dir)) {
+			entries[dir+at] = isDir
+		}
+	}
+	for at := range entries {
+		input += "./site/" + at + "\x00"
+	}
+	differences := 0
+	for range *rounds / 2 {
+		var sources []Source
+		for _, dir := range []string{"site/sub", "", "other", "site"} {
+			source := Source{File: filepath.Join(repo, dir, gitFile), Text: g.rules()}
+			if dir == "" {
+				source.Text += "\n" + g.pick("", "", "!") + "site/" + g.pick("*", "a", "sub/*", "**/b", "*/a") + "\n!/site/kept"
+			}
+			if sources = append(sources, source); os.WriteFile(source.File, []byte(source.Text), 0o600) != nil {
+				t.Fatal("cannot write", source.File)
+			}
+		}
+		ignored := "\x00" + git(t, repo, input, "check-ignore", "--no-index", "--stdin", "-z")
+		byGit := func(at string) bool { return strings.Contains(ignored, "\x00./"+path.Join("site", at)+"\x00") }
+		rules, err := Place(sources)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for at, isDir := range entries {
+			if byGit(path.Dir(at)) || byGit("kept") { // the walk does not get there, or nothing may be left
+				continue
+			}
+			if got := rules.Ignores(root, at, isDir); got != byGit(at) && !(got && rules.warned[at]) {
+				t.Fatalf("%q ignore %q (directory: %t): Git says %t", sources, at, isDir, byGit(at))
+			} else if got != rules.Rules.Ignores(at, isDir) {
+				differences++
+			}
+		}
+	}
+	if differences < *rounds {
+		t.Errorf("the place of a file mattered only %d times", differences)
 	}
 }

@@ -93,10 +93,10 @@ func (r *Rules) warnOfEntry(below, text string) {
 	r.warned[below] = true
 }
 
-// Warnings names the invalid rules, and the entries so far that Git and release 0.5 treat differently.
+// Warnings names the invalid rules, and the entries so far that they treat in a way that may surprise.
 func (r *Rules) Warnings() []string {
 	if more := len(r.warned) - maxNamed; more > 0 {
-		return append(slices.Clone(r.warnings), fmt.Sprintf("Git and release 0.5 differ in whether they ignore %d more entries", more))
+		return append(slices.Clone(r.warnings), fmt.Sprintf("the ignore rules may not mean what was intended for %d more entries", more))
 	}
 	return r.warnings
 }

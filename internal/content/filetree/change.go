@@ -82,7 +82,7 @@ func (w *walker) read(name string, file *os.File) error {
 	switch {
 	case warning != "" || !w.Writers.has(info):
 	case age < activeAge:
-		warning = openWarning
+		warning, w.open = openWarning, append(w.open, OpenFile{file.Name(), info.Size()})
 	default:
 		w.warn(file.Name(), idleWarning)
 	}

@@ -10,9 +10,17 @@ import (
 // Report is what a walk found besides the entries.
 type Report struct {
 	Warnings   []string
-	Incomplete []string // those of Warnings that say that the content may be partial
-	DotFiles   string   // a warning that names those that were left out, or ""
-	Vanished   []string // paths of the entries that were listed, and gone when their turn came
+	Incomplete []string   // those of Warnings that say that the content may be partial
+	Changed    bool       // some of Incomplete are not about Open
+	Open       []OpenFile // those that count as incomplete only because a program has them open
+	DotFiles   string     // a warning that names those that were left out, or ""
+	Vanished   []string   // paths of the entries that were listed, and gone when their turn came
+}
+
+// OpenFile is a file that was written lately and is still open for writing.
+type OpenFile struct {
+	Path string
+	Size int64 // when it was read
 }
 
 const vanishedWarning = "vanished and was left out"
@@ -57,6 +65,7 @@ type reporter struct {
 	tallies  []*tally
 	dotFiles tally
 	vanished []string
+	open     []OpenFile
 }
 
 func (r *reporter) warn(at, kind string) *tally {
@@ -79,8 +88,9 @@ func (r *reporter) skipDotFile(at string) {
 }
 
 func (r *reporter) report() Report {
-	out := Report{Vanished: r.vanished}
+	out := Report{Vanished: r.vanished, Open: r.open}
 	for _, t := range r.tallies {
+		out.Changed = out.Changed || t.incomplete && t.kind != openWarning
 		for i, at := range t.paths {
 			rest := ""
 			if i == len(t.paths)-1 {

@@ -27,7 +27,7 @@ type Visitor interface {
 type Options struct {
 	Hidden bool // include dot files
 	// Ignore, if set, reports whether to leave out the entry at a path with slashes below the root.
-	Ignore func(below string, isDir bool) bool
+	Ignore func(root, below string, isDir bool) bool
 	// Settle is how long a file must keep its size after its last write to count as complete.
 	Settle time.Duration
 	// Writers, if set, finds the files that are open for writing.
@@ -35,7 +35,7 @@ type Options struct {
 }
 
 func (o Options) ignores(root, dir string, e fs.DirEntry) bool {
-	return o.Ignore != nil && o.Ignore(Below(root, filepath.Join(dir, e.Name())), e.IsDir())
+	return o.Ignore != nil && o.Ignore(root, Below(root, filepath.Join(dir, e.Name())), e.IsDir())
 }
 
 func (o Options) hides(e fs.DirEntry) bool { return !o.Hidden && strings.HasPrefix(e.Name(), ".") }

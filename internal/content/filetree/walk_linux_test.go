@@ -23,7 +23,7 @@ func TestUnreadableDirectories(t *testing.T) {
 	if err := (Form{Paths: []string{"d"}, Recursive: true}).Check(); !errors.Is(err, fs.ErrPermission) {
 		t.Errorf("got %v", err)
 	}
-	warnings, err := send(t, Form{Options: Options{Ignore: func(below string, _ bool) bool { return below == "private" }}})
+	warnings, err := send(t, Form{Options: Options{Ignore: func(_, below string, _ bool) bool { return below == "private" }}})
 	if err != nil || !strings.Contains(warnings, "lost+found") {
 		t.Errorf("got %q, %v", warnings, err)
 	}

@@ -22,12 +22,23 @@ func isLineKey(key string) bool {
 // keyUnpinned is the key or column in which Pinata lists when a pin was removed.
 const keyUnpinned = "date_unpinned"
 
-// skipUnpinned reports whether an entry with that value of keyUnpinned is skipped.
-func (r *Reader) skipUnpinned(date string) bool {
-	if !strings.ContainsAny(date, "123456789") { // empty, or a word for that
+// isStatus reports whether a key or column has the status of a pin at another service.
+func isStatus(key string) bool {
+	return slices.Contains([]string{"state", "status", "pinstatus"}, columnKey(key))
+}
+
+// skipUnpinned reports whether an entry is skipped because of the value of one of its keys or columns.
+func (r *Reader) skipUnpinned(key, value string) bool {
+	switch {
+	case r.options.Unpinning:
+		return false
+	case key == keyUnpinned && strings.ContainsAny(value, "123456789"): // not empty, or a word for that
+		r.warn("entries with a %s are skipped: their owner has removed them", keyUnpinned)
+	case strings.EqualFold(value, "unpinned") && isStatus(key):
+		r.warn(`entries whose %s is "unpinned" are skipped`, columnKey(key))
+	default:
 		return false
 	}
-	r.warn("entries with a %s are skipped: their owner has removed them", keyUnpinned)
 	return true
 }
 

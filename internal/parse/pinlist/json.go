@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
@@ -44,6 +46,9 @@ func (r *Reader) readObject() error {
 		r.inKeys = true
 		return r.discard(n)
 	}
+	if r.lookingAt("{{") > 0 { // as Jira marks code
+		return r.readText()
+	}
 	line := r.line
 	text, err := r.readValue()
 	if text == nil {
@@ -58,9 +63,13 @@ func (r *Reader) readObject() error {
 // takeEntry queues the object of one pin.
 func (r *Reader) takeEntry(line int, text []byte) {
 	r.countExported(line, text)
-	if !bytes.Contains(text, []byte(`_unpinned"`)) || !r.skipUnpinned(cellOf(objectOf(text)[keyUnpinned])) {
-		r.queue(Record{Line: line, JSON: text, from: r})
+	if bytes.Contains(text, []byte(`npinned"`)) || bytes.Contains(text, []byte(`UNPINNED"`)) {
+		fields := objectOf(text)
+		if slices.ContainsFunc(slices.Sorted(maps.Keys(fields)), func(key string) bool { return r.skipUnpinned(key, cellOf(fields[key])) }) {
+			return
+		}
 	}
+	r.queue(Record{Line: line, JSON: text, from: r})
 }
 
 // takeOtherObject handles an object that is not one of our pins: the last line of a REST
@@ -83,6 +92,8 @@ func (r *Reader) takeOtherObject(line int, text []byte) bool {
 	case bytes.HasPrefix(first, []byte(`"Cid"`)), bytes.HasPrefix(first, []byte(`"Name"`)), bytes.HasPrefix(first, []byte(`"Type"`)):
 		var pin kuboPin
 		return json.Unmarshal(text, &pin) == nil && r.takeKuboPin(line, pin)
+	case bytes.Contains(text, []byte(keyCids+`"`)) && r.takeCids(line, text):
+		return true
 	case mayBePage(first):
 		return r.takePage(line, text)
 	}
@@ -96,13 +107,19 @@ func (r *Reader) readArrayString() error {
 	if quoted == nil {
 		return err
 	}
+	r.takeString(line, quoted)
+	return nil
+}
+
+// takeString queues the CID or path in a JSON string.
+func (r *Reader) takeString(line int, quoted []byte) {
 	var text string
 	var pin api.BulkLine
-	if err = json.Unmarshal(quoted, &text); err == nil {
+	err := json.Unmarshal(quoted, &text)
+	if err == nil {
 		pin, err = parseReference(text)
 	}
 	r.queue(Record{Line: line, pin: pin, Err: invalid(err)})
-	return nil
 }
 
 // countExported counts an object towards the current export, and checks the count at the export's

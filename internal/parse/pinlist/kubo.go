@@ -44,6 +44,30 @@ func (r *Reader) takeKuboLine(line int, text string) bool {
 	return isCid(id) && r.takeKuboPin(line, kuboPin{Cid: id, Type: kind, Name: strings.TrimSpace(name)})
 }
 
+// takeAddedLine handles "added CID NAME", as 'ipfs add' and 'cluster-ctl add' print it. They list a directory after
+// its entries, and pin only the directory. One that wraps all others has no name, or its CID as a name.
+func (r *Reader) takeAddedLine(line int, text string) bool {
+	rest, added := strings.CutPrefix(text, "added ")
+	first, name, _ := strings.Cut(rest, " ")
+	if !added || !isCid(first) {
+		return false
+	}
+	if top, _, below := strings.Cut(name, "/"); below {
+		r.warn("added files below a directory are skipped: the directory's pin includes them")
+		r.pages.directory = top
+		return true
+	}
+	if name == first {
+		name = ""
+	}
+	if name == "" || name == r.pages.directory {
+		r.pages.directory = ""
+	}
+	id, _ := api.DecodeCid(first) // it is valid
+	r.queueUnlessTitle(line, api.BulkLine{Cid: id, Options: api.PinOptions{Name: name}})
+	return true
+}
+
 // takeRemotePin handles a line of 'ipfs pin remote ls': a CID, a status and a name, with tabs between them.
 func (r *Reader) takeRemotePin(line int, text string) bool {
 	cells := strings.Split(text, "\t")

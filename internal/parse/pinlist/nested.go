@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // object holds the members of a JSON object.
@@ -31,6 +32,11 @@ func flatten(fields object) object {
 	}
 	if objectOf(flat["cid"])["/"] != nil {
 		flat["cid"] = jsonString(cellOf(flat["cid"]))
+	}
+	for key, empty := range map[string]string{"origins": "{}", "metadata": "[]"} { // some languages confuse the two
+		if strings.Join(strings.Fields(string(flat[key])), "") == empty {
+			delete(flat, key)
+		}
 	}
 	flattenMetadata(flat)
 	if maps.EqualFunc(flat, fields, slices.Equal) {

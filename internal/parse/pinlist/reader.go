@@ -5,12 +5,15 @@ import (
 	"compress/gzip"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"slices"
 	"time"
 	"unicode/utf8"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
@@ -24,6 +27,10 @@ type Options struct {
 	Part bool
 	// Now is the reference time for relative values in a table, such as an expiry of 30d.
 	Now time.Time
+	// Namespace is that in which the entries are used, if it is known. An entry of another one causes a warning.
+	Namespace string
+	// Unpinning says that the entries are to be removed, so those that another service has unpinned are not skipped.
+	Unpinning bool
 }
 
 // Record is one entry of a list, or an error in its place.
@@ -50,14 +57,29 @@ func (r *Record) BulkLine() (api.BulkLine, error) {
 		return retryExportLine(r.JSON, api.Errorf(api.CodeTooLarge, "the line has more than %d bytes", api.MaxBulkLine))
 	}
 	var line api.BulkLine
-	err := line.UnmarshalJSON(r.JSON)
+	err := reported.UnmarshalBulkLine(r.JSON, &line)
 	if err != nil && !line.Cid.Defined() {
 		line, err = retryExportLine(r.JSON, err)
 	}
 	if err != nil && !line.Cid.Defined() {
-		return r.from.retryForeign(r.JSON, err)
+		line, err = r.from.retryForeign(r.JSON, err)
+	}
+	if err == nil {
+		r.from.warnOfUnused(r.JSON)
 	}
 	return line, err
+}
+
+func (r *Reader) warnOfUnused(object []byte) {
+	for _, key := range ops.UnusedOfPinLine(object, r.options.Namespace) {
+		switch key {
+		case "confirm": // the caller may turn the entry into an unpin
+		case "namespace":
+			r.warn("the key %q is ignored: all entries apply to the namespace of this command, which --namespace or the token selects", key)
+		default:
+			r.warn("the key %q is ignored", key)
+		}
+	}
 }
 
 // Object returns the entry as a JSON object.
@@ -86,12 +108,14 @@ type Reader struct {
 	inKeys   bool // inside the object of 'ipfs pin ls --enc=json'
 	exported int  // entries since an export began; 0: none is open
 	pages    pageCount
+	repeats  repeats
 	legacy   bool // a line was in Windows-1252
 }
 
 // NewReader returns a reader of in, which may have any encoding that textfile.NewReader accepts.
 func NewReader(in io.Reader, options Options) *Reader {
-	return &Reader{scanner: newScanner(bufio.NewReaderSize(textfile.NewReader(in), 64<<10)), options: options}
+	return &Reader{scanner: newScanner(bufio.NewReaderSize(textfile.NewReader(in), 64<<10)), options: options,
+		repeats: repeats{seed: maphash.MakeSeed()}}
 }
 
 // Next returns the next record. An invalid entry is a record with Err, and reading continues.

@@ -54,6 +54,8 @@ func read(in io.Reader) []string {
 
 // lists maps an input to the beginnings of the lines that read returns for it.
 var lists = map[string][]string{
+	`{"cid":"https://ipfs.io/ipfs/$A/a%20b","name":"a"}`: {`1 {"path":"/ipfs/$A/a b","name":"a"}`},
+
 	`{"id":1,"name":"a"}`: {"1 error: an object needs exactly one key for its CID"},
 	`[{"id":"1","name":"a.png","cid":"$A","size":8},{"id":"2","cid":"$B"}]`: {`1 {"cid":"$A","name":"a.png"}`, `1 {"cid":"$B"}`, `warning: the key "id"`, `warning: the key "size"`},
 	`{"ipfs_pin_hash":"$A","fileName":"a","type":"image/png","replication":"2","expires":null}`: {
@@ -70,7 +72,7 @@ var lists = map[string][]string{
 	"$A\n\ufeff$B\n":                       {`1 {"cid":"$A"}`, `2 {"cid":"$B"}`},
 	"/ipfs/$A/a b, c.txt\nipfs://$B\n":     {`1 {"path":"/ipfs/$A/a b, c.txt"}`, `2 {"cid":"$B"}`},
 	"CID\n$A\n{\"cid\":\"$B\"}\n":          {`2 {"cid":"$A"}`, `3 {"cid":"$B"}`},
-	"nonsense\n$A\n$A $B\n$A,$B\n$A | a | PIN\na,$A\n": {`1 error: "nonsense" is not a CID`, `2 {"cid":"$A"}`, "3 error: text follows", "4 error: the line has two CIDs",
+	"nonsense\n$A\n$A $B\n$A,$B\n$A | a | PIN\na,b,$A\n": {`1 error: "nonsense" is not a CID`, `2 {"cid":"$A"}`, "3 error: text follows", "4 error: the line has two CIDs",
 		"5 error: this is the text output", "6 error: the line does not begin"},
 	"https://ipfs.io/ipfs/$A?filename=x\nhttps://$B.ipfs.dweb.link/\nhttps://gw.ipfs.io/ipfs/$A/a%20b,c\nhttps://my--site-example.ipns.dweb.link\nhttps://example.com/$A\nhttps://ipfs.io/ipfs/$A,a": {
 		`1 {"cid":"$A"}`, `2 {"cid":"$B"}`, `3 {"path":"/ipfs/$A/a b,c"}`, `4 {"path":"/ipns/my-site.example"}`, "5 error: not a gateway URL", `6 {"cid":"$A","name":"a"}`},

@@ -60,6 +60,27 @@ func TestListsOfOtherServices(t *testing.T) {
 		"the same in JSON":    {`{"Status":"pinned","Cid":"$A","Name":"a"}`, []string{namedA}},
 		"IPFS Cluster": {`{"replication_factor_min":0,"name":"a","shard_size":0,"user_allocations":null,"expire_at":"0001-01-01T00:00:00Z","metadata":null,` +
 			`"pin_update":null,"origins":[],"cid":{"/":"$A"},"type":"pin","allocations":[],"max_depth":-1,"reference":null}`, []string{namedA}},
+		"ipfs add":    {"added $A a\nadded $B b, c.txt", []string{namedA, `2 {"cid":"$B","name":"b, c.txt"}`}},
+		"ipfs add -r": {"added $B a/b/c\nadded $B a/b\nadded $A a\n", []string{`3 {"cid":"$A","name":"a"}`, "warning: added files below a directory"}},
+		"ipfs add -w": {"added $B a\nadded $A \n", []string{`1 {"cid":"$B","name":"a"}`, `2 {"cid":"$A"}`}},
+		"interrupted ipfs add": {"added $A a\nadded $B b/c",
+			[]string{namedA, `2 error: the line of the added directory "b" is missing`, "warning: added files below a directory"}},
+		"cids":             {"{\"cids\": [\n\"$A\",\n {\"cid\":\"$B\"},\n\"x\"]}", []string{`2 {"cid":"$A"}`, `3 {"cid":"$B"}`, `4 error: "x" is not a CID`}},
+		"cids after a key": {`{"id":1,"cids":["$A"]}{"cids":"$B"}`, []string{`1 {"cid":"$A"}`, `1 {"cid":"$B"}`}},
+		"name first": {"a,$A\nlink;$B\n\"b, c\",$A\nd e\tipfs://$B\n",
+			[]string{namedA, `2 {"cid":"$B","name":"link"}`, `3 {"cid":"$A","name":"b, c"}`, `4 {"cid":"$B","name":"d e"}`}},
+		"list items": {"1. $A\n2) $B\n- $A,a\n{{$B}}\nCID: $A", []string{`1 {"cid":"$A"}`, `2 {"cid":"$B"}`, `3 {"cid":"$A","name":"a"}`, `4 {"cid":"$B"}`, `5 {"cid":"$A"}`}},
+		"titles with a CID": {"Parent,$B\nRoot CID: $B\n- $B\nadded $B b\ncid,name\n$A,a",
+			[]string{`6 {"cid":"$A","name":"a"}`, "warning: the lines above the header"}},
+		"empty origins": {strings.Replace(pinStatus, `"origins":[]`, `"origins":{}`, 1) + strings.Replace(pinStatus, `"origins":[]`, `"origins":null`, 1) +
+			`{"cid":"$A","name":"a","origins":{ },"metadata":[]}`, []string{describedA, describedA, namedA}},
+		"comma in a query": {"https://gw.example/ipfs/$A?filename=a,b\nhttps://gw.example/ipfs/$A?filename=a;b,hash # why\nhttps://gw.example/ipfs/$A?filename=a,b\tc\n" +
+			"https://gw.example/ipfs/$A?filename=a,b c\n\"https://gw.example/ipfs/$A?filename=a\",b",
+			[]string{`1 {"cid":"$A"}`, `2 {"cid":"$A"}`, `3 {"cid":"$A","name":"c"}`, `4 {"cid":"$A","name":"b c"}`, `5 {"cid":"$A","name":"b"}`, "warning: a comma or semicolon"}},
+		"Blockfrost": {`[{"ipfs_hash":"$A","name":"a","state":"pinned"},{"ipfs_hash":"$B","state":"unpinned"},{"cid":"$B","name":"unpinned"}]`,
+			[]string{namedA, `1 {"cid":"$B","name":"unpinned"}`, `warning: entries whose state is "unpinned"`}},
+		"unpinned in CSV": {"CID,Status\n$A,Unpinned\n$B,pinned\n",
+			[]string{`3 {"cid":"$B"}`, `warning: the column "Status" is only used`, `warning: entries whose status is "unpinned"`}},
 		"in a code block": {"```json\n{\"root\":\"$A\"}\n```", []string{`2 {"cid":"$A"}`}},
 		"links from mail": {"<https://ipfs.io/ipfs/$A>\n[report](https://$B.ipfs.dweb.link/a%20b)\n- hxxps://ipfs[.]io/ipfs/$A.\n\u200b$B\u00a0\nhttps://ipfs.io/ipfs/$A/a.\n" +
 			"https://ipfs.io/ipfs/$A/a/..\nreport.pdf",
@@ -82,5 +103,18 @@ func TestPartAcceptsOnePage(t *testing.T) {
 	record, err := list.Next()
 	if _, end := list.Next(); err != nil || record.Err != nil || end != io.EOF {
 		t.Error(err, record.Err, end)
+	}
+}
+
+func TestUnpinnedEntriesCanBeRemoved(t *testing.T) {
+	list := pinlist.NewReader(strings.NewReader(expand("CID,Status\n$A,unpinned\n")), pinlist.Options{Unpinning: true})
+	if _, err := list.Next(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestURLWithAnotherCidInItsQuery(t *testing.T) {
+	if got, want := readAll("https://gateway.example/ipfs/$A?from=$B"), expand(`1 {"cid":"$A"}`); !slices.Equal(got, []string{want}) {
+		t.Errorf("got %q, want %s", got, want)
 	}
 }

@@ -91,6 +91,10 @@ func (r *Reader) takeHeader(line int, text string) (taken bool, _ error) {
 	if len(r.titles) > 0 {
 		r.warn("the lines above the header in line %d are skipped", line)
 	}
+	if at := slices.IndexFunc(ignored, isStatus); at >= 0 {
+		r.warn("the column %.100q is only used to skip unpinned entries", ignored[at])
+		ignored = slices.Delete(ignored, at, at+1)
+	}
 	if len(ignored) > 0 {
 		r.warn("these columns are ignored: %.300q", strings.Join(ignored, ", "))
 	}
@@ -164,8 +168,10 @@ func (r *Reader) takeRow(line int, text string) error {
 		r.fail(line, fmt.Errorf("the row has %d cells and the header has %d; name every column, and put a cell that contains %q in quotes", len(cells), len(t.header), t.delimiter))
 		return nil
 	}
-	if r.skipUnpinned(cell(cells, slices.Index(t.header, keyUnpinned))) {
-		return nil
+	for i, value := range cells {
+		if r.skipUnpinned(t.header[i], value) {
+			return nil
+		}
 	}
 	kind := strings.ToLower(cell(cells, t.kind))
 	if kind == "indirect" {

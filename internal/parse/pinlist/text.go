@@ -16,6 +16,9 @@ import (
 // codeFence matches the lines around a list that was copied from Markdown.
 var codeFence = regexp.MustCompile("^```[a-z]*$")
 
+// queryDelimiter matches a URL whose first comma or semicolon is in its query or fragment.
+var queryDelimiter = regexp.MustCompile(`^[^\t",;]+://[^\s",;]+[?#][^\s",;]*[,;][^\s"]+$`)
+
 // readText reads a line that is not JSON.
 func (r *Reader) readText() error {
 	line := r.line
@@ -86,8 +89,14 @@ func (r *Reader) takeOtherLine(line int, raw string) error {
 	if r.takeKuboLine(line, text) || r.takeRemotePin(line, raw) || len(text) == len("sep=;") && strings.HasPrefix(text, "sep=") {
 		return nil
 	}
+	if r.takeAddedLine(line, text) || r.takeURLWithQuery(line, text) {
+		return nil
+	}
 	if taken, err := r.takeRowWithoutHeader(line, text); taken || err != nil {
 		return err
+	}
+	if r.takeNameAndCid(line, text) {
+		return nil
 	}
 	if taken, err := r.takeHeader(line, raw); taken || err != nil {
 		return err
@@ -95,7 +104,7 @@ func (r *Reader) takeOtherLine(line int, raw string) error {
 	text, _, _ = strings.Cut(text, " #")
 	pin, err := parseReference(strings.TrimSpace(text))
 	if err == nil {
-		r.queuePin(line, pin)
+		r.queueLine(line, text, pin)
 		return nil
 	}
 	words := strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(delimiters+`" `, c) })
@@ -117,6 +126,9 @@ func (r *Reader) takeRowWithoutHeader(line int, text string) (taken bool, _ erro
 	first, delimiter := text, byte(',')
 	if at := strings.IndexAny(text, delimiters); at >= 0 {
 		first, delimiter = text[:at], text[at]
+	}
+	if link, _, tabbed := strings.Cut(text, "\t"); tabbed && queryDelimiter.MatchString(link) {
+		first, delimiter = link, '\t'
 	}
 	if quoted, ok := strings.CutPrefix(text, `"`); ok {
 		var rest string
@@ -140,9 +152,59 @@ func (r *Reader) takeRowWithoutHeader(line int, text string) (taken bool, _ erro
 	case isCid(name) && name != cells[0]:
 		r.fail(line, errors.New("the line has two CIDs; give each its own line, or add the header cid,name if the second is a name"))
 	default:
-		r.queuePin(line, pin)
+		r.queueLine(line, first, pin)
 	}
 	return true, err
+}
+
+// takeURLWithQuery handles a line that is one URL, although its query or fragment has a delimiter.
+func (r *Reader) takeURLWithQuery(line int, text string) bool {
+	text, _, _ = strings.Cut(text, " #")
+	if text = strings.TrimSpace(text); !queryDelimiter.MatchString(text) {
+		return false
+	}
+	pin, err := parseReference(text)
+	if err == nil {
+		r.warn("a comma or semicolon in the query of a URL is read as part of it; to give a name, put a tab before it")
+		r.queueLine(line, text, pin)
+	}
+	return err == nil
+}
+
+// takeNameAndCid handles a row of a name and a CID, in that order.
+func (r *Reader) takeNameAndCid(line int, text string) bool {
+	for _, delimiter := range []byte(delimiters) {
+		cells, _ := r.cells.split(text, delimiter, nil)
+		if len(cells) != 2 || strings.Contains(cells[0], "://") {
+			continue
+		}
+		_, notReference := parseReference(cells[0])
+		if pin, err := parseReference(cells[1]); err == nil && notReference != nil {
+			pin.Options.Name = cells[0]
+			r.queueUnlessTitle(line, pin)
+			return true
+		}
+	}
+	return false
+}
+
+// queueLine queues the pin of a line that begins with first. If that has a label or markup, the line may be a title.
+func (r *Reader) queueLine(line int, first string, pin api.BulkLine) {
+	first = strings.TrimSpace(first)
+	if _, _, err := api.ParsePath(first); err == nil || strings.HasPrefix(strings.ToLower(first), "http") {
+		r.queuePin(line, pin)
+	} else {
+		r.queueUnlessTitle(line, pin)
+	}
+}
+
+// queueUnlessTitle is like queuePin, but at the start of the input it holds the pin back, and drops it if a header follows.
+func (r *Reader) queueUnlessTitle(line int, pin api.BulkLine) {
+	if r.started || len(r.titles) == maxTitleLines {
+		r.queuePin(line, pin)
+		return
+	}
+	r.titles = append(r.titles, Record{Line: line, pin: pin, Err: pin.Options.Validate()})
 }
 
 // queuePin validates the options of a pin and queues it.
@@ -161,8 +223,14 @@ func parseReference(text string) (api.BulkLine, error) {
 	if err == nil {
 		return line, nil
 	}
-	if text, err = reported.Literal(text); err != nil {
+	literal, err := reported.Literal(text)
+	if at := strings.IndexAny(text, "?#"); err != nil && at > 0 && strings.HasPrefix(text, "http") && !strings.ContainsAny(text, " \t") {
+		if plain, plainErr := reported.Literal(text[:at]); plainErr == nil { // release 0.5 took a list's URL whatever its query
+			literal, err = plain, nil
+		}
+	}
+	if err != nil {
 		return api.BulkLine{}, err
 	}
-	return api.ParseBulkText(text, false, api.PinOptions{})
+	return api.ParseBulkText(literal, false, api.PinOptions{})
 }

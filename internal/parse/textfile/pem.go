@@ -2,6 +2,7 @@ package textfile
 
 import (
 	"bytes"
+	"encoding/pem"
 	"fmt"
 	"io"
 	"os"
@@ -22,4 +23,29 @@ func ReadPEM(path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return padding.ReplaceAll(bytes.ReplaceAll(data, []byte("\ufeff"), nil), nil), nil
+}
+
+// RootsVariable names the file from which crypto/x509 reads the trusted certificates.
+const RootsVariable = "SSL_CERT_FILE"
+
+// RootsWarning returns a warning if the file of RootsVariable has blocks that ReadPEM finds and crypto/x509
+// skips, or "".
+func RootsWarning(path string) string {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // reading a pipe could block or empty it
+		return ""
+	}
+	raw, _ := os.ReadFile(path) // an unreadable file has no blocks either way
+	clean, _ := ReadPEM(path)
+	if countBlocks(raw) >= countBlocks(clean) {
+		return ""
+	}
+	return fmt.Sprintf("%s: certificates in %s are ignored because of a byte order mark, indentation or the encoding; "+
+		"save the file as plain ASCII", RootsVariable, path)
+}
+
+func countBlocks(data []byte) (count int) {
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+		count++
+	}
+	return count
 }

@@ -2,6 +2,7 @@ package cliutil
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -88,4 +89,23 @@ func conflictingKeys(pairs []string) (keys []string) {
 		last[key] = value
 	}
 	return keys
+}
+
+// Unused returns a warning that names those of a command's flags that were given, although they have no effect under
+// a condition, or "". A flag whose environment variable is set is left out, because that is meant for many commands.
+func Unused(c *cli.Context, condition string, names ...string) string {
+	var given []string
+	for _, flag := range c.Command.Flags {
+		name := flag.Names()[0]
+		documented, ok := flag.(cli.DocGenerationFlag)
+		inherited := ok && slices.ContainsFunc(documented.GetEnvVars(), func(variable string) bool { _, set := os.LookupEnv(variable); return set })
+		if slices.Contains(names, name) && c.IsSet(name) && !inherited {
+			given = append(given, name)
+		}
+	}
+	if len(given) == 0 {
+		return ""
+	}
+	slices.Sort(given)
+	return "these flags have no effect " + condition + ": --" + strings.Join(given, ", --")
 }

@@ -1,0 +1,195 @@
+package ignorerules
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/git-pkgs/gitignore"
+)
+
+const gitFile = ".gitignore"
+
+// Source is a file of rules, or one rule from the command line.
+type Source struct {
+	Text string
+	File string // "" for the command line
+}
+
+// Placed are Rules that know where they were written. Kubo and release 0.5 apply all rules from the top of the added
+// directory, and Git applies each file's from its own directory. Publishing cannot be undone, so an entry is left out
+// if either reading ignores it, with a warning if only one does. They are not safe for concurrent use.
+type Placed struct {
+	*Rules
+	files   []string       // absolute
+	sources []placedSource // the first that matches decides
+	byRoot  map[string]reading
+}
+
+// placedSource holds the rules of a Source.
+type placedSource struct {
+	isGitFile bool
+	dirs      []string // absolute; the rules apply from each, and unless isGitFile from the added directory
+	lines     []string
+}
+
+// reading is the sources as they apply to one added directory.
+type reading struct {
+	root   string // absolute
+	layers []layer
+}
+
+// layer is a source with its matcher. All rules of that are negated, which makes it disregard an entry's parents.
+type layer struct {
+	placedSource
+	matcher *gitignore.Matcher
+}
+
+// anyName is a name that only a wildcard matches.
+const anyName = "\x01"
+
+// Place parses sources as one list.
+func Place(sources []Source) (*Placed, error) {
+	var texts []string
+	for _, source := range sources {
+		texts = append(texts, source.Text)
+	}
+	rules, err := Parse(texts...)
+	if err != nil {
+		return nil, err
+	}
+	p, lines := &Placed{Rules: rules, byRoot: map[string]reading{}}, rules.lines
+	for _, source := range sources {
+		count := strings.Count(source.Text, "\n") + 1
+		placed := placedSource{isGitFile: filepath.Base(source.File) == gitFile, lines: lines[:count]}
+		if lines = lines[count:]; source.File != "" {
+			p.files, placed.dirs = append(p.files, absolute(source.File)), []string{absolute(filepath.Dir(source.File))}
+		} else if placed.dirs = []string{absolute("."), absolute("/")}; strings.Contains(source.Text, ",") || strings.Contains(source.Text, " #") {
+			p.warnings = append(p.warnings, fmt.Sprintf("--ignore %q is one rule, with its commas and comments; repeat the flag for each rule", source.Text))
+		}
+		p.sources = append(p.sources, placed)
+	}
+	slices.Reverse(p.sources)
+	slices.SortStableFunc(p.sources, func(a, b placedSource) int { return cmp.Compare(b.precedence(), a.precedence()) })
+	return p, nil
+}
+
+// precedence is higher for a deeper file of Git, and highest for any other source.
+func (s placedSource) precedence() int {
+	if s.isGitFile {
+		return len(s.dirs[0])
+	}
+	return 1 << 30
+}
+
+func absolute(name string) string {
+	if abs, err := filepath.Abs(name); err == nil {
+		return abs
+	}
+	return name
+}
+
+func (s placedSource) compile() layer {
+	var spelled strings.Builder
+	for _, line := range s.lines {
+		if rest, relative := strings.CutPrefix(line, "./"); relative && !s.isGitFile { // as a shell completes it
+			line = "/" + rest
+		}
+		if text, _ := respell(line); strings.TrimPrefix(text, "!") != "" {
+			spelled.WriteString("!" + strings.TrimPrefix(text, "!"))
+		}
+		spelled.WriteString("\r\n")
+	}
+	l := layer{s, gitignore.New("")}
+	l.matcher.AddPatterns([]byte(spelled.String()), "")
+	return l
+}
+
+// match returns the number of the last line that matches an entry from one of dirs, or 0.
+func (l layer) match(dirs []string, entry string, isDir bool) (line int) {
+	for _, dir := range dirs {
+		if below, err := filepath.Rel(dir, entry); err == nil && filepath.IsLocal(below) && below != "." {
+			if below = filepath.ToSlash(below); isDir {
+				below += "/"
+			}
+			line = max(line, l.matcher.MatchDetail(below).Line)
+		}
+	}
+	return line
+}
+
+// ignoringRule returns the rule that ignores an entry whose parents are not ignored, or "".
+func (r reading) ignoringRule(entry string, isDir bool) string {
+	for _, l := range r.layers {
+		line := l.match(l.dirs, entry, isDir)
+		if !l.isGitFile {
+			line = max(line, l.match([]string{r.root}, entry, isDir))
+		}
+		if line > 0 && strings.HasPrefix(l.lines[line-1], "!") {
+			return ""
+		} else if line > 0 {
+			return l.lines[line-1]
+		}
+	}
+	return ""
+}
+
+// readingOf omits the rules that cover the entire directory if they leave nothing of it. People add their build
+// output, which Git ignores.
+func (p *Placed) readingOf(root string) reading {
+	r, known := p.byRoot[root]
+	if known {
+		return r
+	}
+	r.root = absolute(root)
+	for _, source := range p.sources {
+		r.layers = append(r.layers, source.compile())
+	}
+	entries, _ := os.ReadDir(root) // the walk reports an error
+	if !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return !strings.HasPrefix(e.Name(), ".") && r.ignoringRule(filepath.Join(r.root, e.Name()), e.IsDir()) == ""
+	}) {
+		for i, l := range r.layers {
+			r.layers[i] = l.withoutCovering(r.root)
+		}
+	}
+	p.byRoot[root] = r
+	return r
+}
+
+// withoutCovering returns l without the rules that name a directory, and match everything in it.
+func (l layer) withoutCovering(dir string) layer {
+	kept := l.placedSource
+	kept.lines = slices.DeleteFunc(slices.Clone(l.lines), func(line string) bool {
+		above := slices.DeleteFunc(slices.Clone(l.dirs), func(from string) bool { return from == dir })
+		one := placedSource{isGitFile: l.isGitFile, lines: []string{line}}
+		return one.compile().match(above, filepath.Join(dir, anyName), false) > 0
+	})
+	return kept.compile()
+}
+
+// Ignores is Rules.Ignores for an entry of the added directory root.
+func (p *Placed) Ignores(root, below string, isDir bool) bool {
+	if len(p.sources) == 0 {
+		return false
+	}
+	r := p.readingOf(root)
+	entry := filepath.Join(r.root, filepath.FromSlash(below))
+	if path.Base(below) == gitFile && len(p.files) > 0 && !slices.Contains(p.files, entry) {
+		p.warnOfEntry(below, "has no effect; give it with another --ignore-rules-path")
+	}
+	fromTop, rule := p.Rules.Ignores(below, isDir), r.ignoringRule(entry, isDir)
+	switch {
+	case fromTop && rule == "":
+		p.warnOfEntry(below, fmt.Sprintf("was left out, although Git keeps it, because all rules also apply from the top of the added directory; "+
+			"include it with --ignore %q", "!/"+below))
+	case !fromTop && rule != "":
+		p.warnOfEntry(below, fmt.Sprintf("was left out by the rule %q, as in Git; release 0.5 added it", rule))
+	}
+	return fromTop || rule != ""
+}
