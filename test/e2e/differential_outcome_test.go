@@ -95,6 +95,22 @@ type correction struct {
 	After      *regexp.Regexp // matches an earlier line of the script, if it is set
 	Command    *regexp.Regexp
 	Difference *regexp.Regexp
+	Direction  string // "up" or "down", if the difference is a number that may change only that way
+}
+
+var changedNumber = regexp.MustCompile(`: (\d+) -> (\d+|absent)$`)
+
+// directionOf returns "" unless a difference is that of a number.
+func directionOf(difference string) string {
+	values := changedNumber.FindStringSubmatch(difference)
+	if values == nil {
+		return ""
+	}
+	before, _ := strconv.ParseUint(values[1], 10, 64)
+	if after, _ := strconv.ParseUint(values[2], 10, 64); after > before { // an absent number is 0
+		return "up"
+	}
+	return "down"
 }
 
 type corrections []correction
@@ -127,6 +143,7 @@ func (all corrections) without(lines, differences []string) []string {
 	return slices.DeleteFunc(slices.Clone(differences), func(difference string) bool {
 		return slices.ContainsFunc(all, func(c correction) bool {
 			return c.Command.MatchString(command) && c.Difference.MatchString(difference) &&
+				(c.Direction == "" || c.Direction == directionOf(difference)) &&
 				(c.After == nil || slices.ContainsFunc(earlier, c.After.MatchString))
 		})
 	})
@@ -146,6 +163,17 @@ func TestOutcomeDifferences(t *testing.T) {
 		after.add("output", []byte(later))
 		if got := strings.Join(before.differences(after), "; "); got != want {
 			t.Errorf("%s: got %q, want %q", later, got, want)
+		}
+	}
+}
+
+func TestCorrectionsHaveADirection(t *testing.T) {
+	lines := []string{"admin namespace update --trash 168h acme", "ctl pin add --expire-in 24h $C1"}
+	const bytes = "namespace[0].trash.bytes: "
+	all := []string{bytes + "9 -> 10", bytes + "10 -> 9", bytes + "10 -> absent", bytes + `10 -> "9"`}
+	for release, want := range map[string][]string{shardsRelease: all[1:], configRelease: {all[0], all[3]}} {
+		if got := readCorrections(t).of(release).without(lines, all); !slices.Equal(got, want) {
+			t.Errorf("%s: %q are not explained, want %q", release, got, want)
 		}
 	}
 }

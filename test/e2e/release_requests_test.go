@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/model"
 )
 
 // oneCID sends requests about one CID to all APIs of a peer.
@@ -73,11 +73,8 @@ func (o *oneCID) send(line string) apiAnswer {
 	_ = json.Unmarshal(data, &fields) // other bodies have neither
 	o.requestID = cmp.Or(fields.RequestID, o.requestID)
 	warnings := fields.Warning + strings.Join(response.Header.Values("X-Cluster-Warning"), "")
-	return apiAnswer{response.StatusCode, string(data), strings.TrimSpace(resetWarning.ReplaceAllString(warnings, "")) != ""}
+	return apiAnswer{response.StatusCode, string(data), model.Excuses(warnings)}
 }
-
-// resetWarning matches the warning about options that a request did not set, which excuses no other outcome.
-var resetWarning = regexp.MustCompile(`Pinning \S+ again reset .*? in cluster-ctl\)\.`)
 
 // outcome sends a request, and describes its status and the pin afterwards.
 func (o *oneCID) outcome(line string) (text string, warned bool) {

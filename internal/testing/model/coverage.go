@@ -37,7 +37,7 @@ func (c Coverage) Missing(faults []string) []string {
 		wanted[faultPrefix+name] = true
 	}
 	for _, name := range []string{"exact usage", "denied read", "survives N", "survives a zone", "best layout", "expendable zone", "empty disks",
-		"full disks", "open upload"} {
+		"full disks", "open upload", "removed site", "denied path", "evicted target", "evicted version"} {
 		wanted[checkPrefix+name] = true
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(wanted)), func(name string) bool { return c[name] > 0 })

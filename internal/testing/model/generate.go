@@ -27,8 +27,8 @@ type kind struct {
 
 func kinds() []kind {
 	return slices.Concat(pinKinds(), uploadKinds(), serviceKinds(), trashKinds(), siteKinds(), followKinds(), tenantKinds(),
-		takedownKinds(), settingKinds(), trafficKinds(), savingKinds(), peerKinds(), secretKinds(), lossKinds(), outageKinds(), checkKinds(),
-		storeKinds(), spaceKinds(), overlapKinds(), absenceKinds())
+		takedownKinds(), deployKinds(), settingKinds(), trafficKinds(), savingKinds(), peerKinds(), secretKinds(), lossKinds(),
+		outageKinds(), checkKinds(), storeKinds(), spaceKinds(), overlapKinds(), absenceKinds())
 }
 
 func kindOf(name string) (kind, bool) {

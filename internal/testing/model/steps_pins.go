@@ -110,14 +110,19 @@ func (r *run) writeClaim(req *request, do func(context.Context) error) bool {
 	return accepted
 }
 
-// resetWarning matches the warning about options that a request did not set. It excuses nothing that it did set.
 var resetWarning = regexp.MustCompile(`Pinning \S+ again reset .*? in cluster-ctl\)\.`)
+
+// Excuses reports whether warnings may explain why a pin differs from its request. The one about reset options does
+// not, because it concerns only those that the request did not set.
+func Excuses(warnings string) bool {
+	return strings.TrimSpace(resetWarning.ReplaceAllString(warnings, "")) != ""
+}
 
 func (r *run) warns(warning string) bool {
 	if warning != "" {
 		r.notef("  warning: %s", warning)
 	}
-	return strings.TrimSpace(resetWarning.ReplaceAllString(warning, "")) != ""
+	return Excuses(warning)
 }
 
 func (r *run) pin(s Step) {

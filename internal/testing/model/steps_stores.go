@@ -1,7 +1,9 @@
 package model
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/url"
 	"slices"
@@ -102,12 +104,24 @@ func (r *run) replicatedTree(p Peer) string {
 		}
 		trees := slices.DeleteFunc(r.trees(), func(pin api.Pin) bool { return !pin.IsFiles() || pin.Metadata[api.MetaFilesOf] != p.ID.String() })
 		if len(trees) == 0 {
+			trees = r.restoredAs(p)
+		}
+		if len(trees) == 0 {
 			return r.failure(Unpinned, claimID{}, "the MFS of peer%d is not pinned", p.Number)
 		}
 		r.awaitCopies(api.DefaultNamespace, slices.MaxFunc(trees, func(a, b api.Pin) int { return a.Timestamp.Compare(b.Timestamp) }).Cid)
 		return nil
 	})
 	return r.statTree(p)
+}
+
+// restoredAs returns the restored pins of a peer's present tree. Such a pin stays the user's, and stands for the peer's.
+func (r *run) restoredAs(p Peer) []api.Pin {
+	var stat struct{ Hash string }
+	must(0, json.Unmarshal([]byte(r.statTree(p)), &stat))
+	root := must(api.ParseCid(stat.Hash)).Hash()
+	// The root of the pin is an inline directory with a link to the tree.
+	return slices.DeleteFunc(r.trees(), func(pin api.Pin) bool { return pin.IsFiles() || !bytes.Contains(pin.Cid.Hash(), root) })
 }
 
 // checkNewerTree writes to an MFS that has gone back, and empties it. The newer tree stays as a pin of its own, which
