@@ -50,6 +50,7 @@ func addCommand(p *program) *cli.Command {
 				return err
 			}
 			a.files.Ignore = rules.Ignores
+			matched := rules.SetArguments(a.files.Paths)
 			wait := waitOptions{target: api.StatusPinned, wait: c.Bool("wait") || c.IsSet("wait-timeout"), timeout: c.Duration("wait-timeout")}
 			if wait.wait && params.NoPin {
 				return usagef("--wait cannot be combined with --no-pin: nothing would be pinned")
@@ -68,7 +69,7 @@ func addCommand(p *program) *cli.Command {
 			for _, text := range a.warnings {
 				a.warn(text)
 			}
-			a.warnOfRules(rules, a.files.Paths)
+			a.warnOfRules(rules, matched)
 			a.warnOfLinks()
 			if wait.wait && !a.last.Cid.Defined() {
 				return errors.New("--wait has nothing to wait for, because the CAR has no root; use it with the part that has the root")

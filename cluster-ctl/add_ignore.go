@@ -2,8 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 
 	"github.com/urfave/cli/v2"
 
@@ -32,14 +30,12 @@ func ignoreRules(c *cli.Context) (*ignorerules.Placed, error) {
 	return rules, nil
 }
 
-// warnOfRules prints the warnings of rules after an upload of paths.
-func (p *program) warnOfRules(rules *ignorerules.Placed, paths []string) {
+// warnOfRules prints the warnings of rules after an upload, and names the arguments that they match.
+func (p *program) warnOfRules(rules *ignorerules.Placed, matched []string) {
 	for _, text := range rules.Warnings() {
 		p.warn(text)
 	}
-	for _, path := range paths {
-		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && rules.Matches(filepath.Base(path)) {
-			p.warn(fmt.Sprintf("%s matches an ignore rule, but was added because it is an argument", show.Name(path)))
-		}
+	for _, path := range matched {
+		p.warn(fmt.Sprintf("%s matches an ignore rule, but was added because it is an argument", show.Name(path)))
 	}
 }

@@ -29,10 +29,13 @@ type Placed struct {
 	files   []string       // absolute
 	sources []placedSource // the first that matches decides
 	byRoot  map[string]reading
+	// keepsAnArgument is true if the rules leave something of one of several arguments.
+	keepsAnArgument bool
 }
 
 // placedSource holds the rules of a Source.
 type placedSource struct {
+	file      string // absolute; "" for the command line
 	isGitFile bool
 	dirs      []string // absolute; the rules apply from each, and unless isGitFile from the added directory
 	lines     []string
@@ -68,7 +71,8 @@ func Place(sources []Source) (*Placed, error) {
 		count := strings.Count(source.Text, "\n") + 1
 		placed := placedSource{isGitFile: filepath.Base(source.File) == gitFile, lines: lines[:count]}
 		if lines = lines[count:]; source.File != "" {
-			p.files, placed.dirs = append(p.files, absolute(source.File)), []string{absolute(filepath.Dir(source.File))}
+			placed.file = absolute(source.File)
+			p.files, placed.dirs = append(p.files, placed.file), []string{filepath.Dir(placed.file)}
 		} else if placed.dirs = []string{absolute("."), absolute("/")}; strings.Contains(source.Text, ",") || strings.Contains(source.Text, " #") {
 			p.warnings = append(p.warnings, fmt.Sprintf("--ignore %q is one rule, with its commas and comments; repeat the flag for each rule", source.Text))
 		}
@@ -79,12 +83,36 @@ func Place(sources []Source) (*Placed, error) {
 	return p, nil
 }
 
-// precedence is higher for a deeper file of Git, and highest for any other source.
+// precedence is as in Git for the files that Git reads, and highest for any other source.
 func (s placedSource) precedence() int {
-	if s.isGitFile {
+	switch file := filepath.ToSlash(s.file); {
+	case s.isGitFile:
 		return len(s.dirs[0])
+	case strings.HasSuffix(file, "/info/exclude"):
+		return 0
+	case strings.HasSuffix(file, "/git/ignore"), strings.HasSuffix(file, "/.gitignore_global"):
+		return -1
 	}
 	return 1 << 30
+}
+
+// inWorkTree returns s as it applies in a work tree of Git. Git applies info/exclude and the user's own file, which
+// can have any name, from the top.
+func (s placedSource) inWorkTree(top string) placedSource {
+	if top != "" && s.file != "" && !(s.isGitFile && strings.HasPrefix(s.file, top+string(filepath.Separator))) {
+		s.dirs = append(slices.Clone(s.dirs), top)
+	}
+	return s
+}
+
+// workTree returns the top of the work tree that contains an absolute directory, or "".
+func workTree(dir string) string {
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
+			return dir
+		}
+	}
+	return ""
 }
 
 func absolute(name string) string {
@@ -139,21 +167,57 @@ func (r reading) ignoringRule(entry string, isDir bool) string {
 	return ""
 }
 
-// readingOf omits the rules that cover the entire directory if they leave nothing of it. People add their build
-// output, which Git ignores.
+// literalReading has all rules.
+func (p *Placed) literalReading(root string) reading {
+	r := reading{root: absolute(root)}
+	top := workTree(r.root)
+	for _, source := range p.sources {
+		r.layers = append(r.layers, source.inWorkTree(top).compile())
+	}
+	return r
+}
+
+// keepsAnEntry reports whether the rules leave anything but dot files at the top of the directory.
+func (r reading) keepsAnEntry() bool {
+	entries, _ := os.ReadDir(r.root) // the walk reports an error
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return !strings.HasPrefix(e.Name(), ".") && r.ignoringRule(filepath.Join(r.root, e.Name()), e.IsDir()) == ""
+	})
+}
+
+// SetArguments takes the paths of a command before any call of Ignores, and returns those that a rule matches.
+// A lone directory is not among them, because that is how people add their build output.
+func (p *Placed) SetArguments(paths []string) (matched []string) {
+	if len(p.sources) == 0 {
+		return nil
+	}
+	var parent reading
+	for _, name := range paths {
+		info, err := os.Stat(name)
+		if err != nil || info.IsDir() && len(paths) == 1 {
+			continue
+		}
+		entry := absolute(name)
+		if dir := filepath.Dir(entry); dir != parent.root {
+			parent = p.literalReading(dir)
+		}
+		if p.git.MatchPath(filepath.Base(entry), info.IsDir()) || parent.ignoringRule(entry, info.IsDir()) != "" {
+			matched = append(matched, name)
+		} else if !p.keepsAnArgument {
+			p.keepsAnArgument = !info.IsDir() || p.literalReading(name).keepsAnEntry()
+		}
+	}
+	return matched
+}
+
+// readingOf omits the rules that cover the entire directory if they leave nothing of it or of another argument.
+// People add their build output, which Git ignores.
 func (p *Placed) readingOf(root string) reading {
 	r, known := p.byRoot[root]
 	if known {
 		return r
 	}
-	r.root = absolute(root)
-	for _, source := range p.sources {
-		r.layers = append(r.layers, source.compile())
-	}
-	entries, _ := os.ReadDir(root) // the walk reports an error
-	if !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		return !strings.HasPrefix(e.Name(), ".") && r.ignoringRule(filepath.Join(r.root, e.Name()), e.IsDir()) == ""
-	}) {
+	if r = p.literalReading(root); !p.keepsAnArgument && !r.keepsAnEntry() {
 		for i, l := range r.layers {
 			r.layers[i] = l.withoutCovering(r.root)
 		}

@@ -83,9 +83,6 @@ func (r *Rules) Ignores(below string, isDir bool) bool {
 	return false
 }
 
-// Matches reports whether Git ignores a file.
-func (r *Rules) Matches(below string) bool { return r.git.MatchPath(below, false) }
-
 func (r *Rules) warnOfEntry(below, text string) {
 	if !r.warned[below] && len(r.warned) < maxNamed {
 		r.warnings = append(r.warnings, fmt.Sprintf("%q %s", below, text))
