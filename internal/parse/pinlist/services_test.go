@@ -69,6 +69,8 @@ func TestListsOfOtherServices(t *testing.T) {
 		"cids after a key": {`{"id":1,"cids":["$A"]}{"cids":"$B"}`, []string{`1 {"cid":"$A"}`, `1 {"cid":"$B"}`}},
 		"name first": {"a,$A\nlink;$B\n\"b, c\",$A\nd e\tipfs://$B\n",
 			[]string{namedA, `2 {"cid":"$B","name":"link"}`, `3 {"cid":"$A","name":"b, c"}`, `4 {"cid":"$B","name":"d e"}`}},
+		"name with # first": {"#1 Ape,$A\n# old,$A\n#$A,a\nLogo,$B",
+			[]string{`4 {"cid":"$B","name":"Logo"}`, "warning: line 1 begins with #"}},
 		"list items": {"1. $A\n2) $B\n- $A,a\n{{$B}}\nCID: $A", []string{`1 {"cid":"$A"}`, `2 {"cid":"$B"}`, `3 {"cid":"$A","name":"a"}`, `4 {"cid":"$B"}`, `5 {"cid":"$A"}`}},
 		"titles with a CID": {"Parent,$B\nRoot CID: $B\n- $B\nadded $B b\ncid,name\n$A,a",
 			[]string{`6 {"cid":"$A","name":"a"}`, "warning: the lines above the header"}},

@@ -74,6 +74,11 @@ func (r *Reader) takeComment(line int, text string) error {
 		_, err := r.takeHeader(line, text)
 		return err
 	}
+	if r.table == nil && !strings.HasPrefix(text, "# ") {
+		if _, isRow := r.parseNameAndCid(strings.TrimSpace(text)); isRow {
+			r.warn("line %d begins with # and is skipped as a comment; if it is a row, put its name in quotes", line)
+		}
+	}
 	if r.table != nil && r.table.reference > 0 {
 		cells, _ := r.cells.split(text, r.table.delimiter, nil)
 		if _, err := r.table.parseReference(cells); err == nil {
@@ -95,7 +100,8 @@ func (r *Reader) takeOtherLine(line int, raw string) error {
 	if taken, err := r.takeRowWithoutHeader(line, text); taken || err != nil {
 		return err
 	}
-	if r.takeNameAndCid(line, text) {
+	if pin, ok := r.parseNameAndCid(text); ok {
+		r.queueUnlessTitle(line, pin)
 		return nil
 	}
 	if taken, err := r.takeHeader(line, raw); taken || err != nil {
@@ -171,8 +177,8 @@ func (r *Reader) takeURLWithQuery(line int, text string) bool {
 	return err == nil
 }
 
-// takeNameAndCid handles a row of a name and a CID, in that order.
-func (r *Reader) takeNameAndCid(line int, text string) bool {
+// parseNameAndCid parses a row of a name and a CID, in that order.
+func (r *Reader) parseNameAndCid(text string) (_ api.BulkLine, ok bool) {
 	for _, delimiter := range []byte(delimiters) {
 		cells, _ := r.cells.split(text, delimiter, nil)
 		if len(cells) != 2 || strings.Contains(cells[0], "://") {
@@ -181,11 +187,10 @@ func (r *Reader) takeNameAndCid(line int, text string) bool {
 		_, notReference := parseReference(cells[0])
 		if pin, err := parseReference(cells[1]); err == nil && notReference != nil {
 			pin.Options.Name = cells[0]
-			r.queueUnlessTitle(line, pin)
-			return true
+			return pin, true
 		}
 	}
-	return false
+	return api.BulkLine{}, false
 }
 
 // queueLine queues the pin of a line that begins with first. If that has a label or markup, the line may be a title.
