@@ -90,6 +90,9 @@ func (p *program) connect(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if credentials == "" && config.Token == "" && (c.IsSet("basic-auth") || c.IsSet("token")) && os.Getenv("CLUSTER_CREDENTIALS_FILE") != "" {
+		p.warn("CLUSTER_CREDENTIALS_FILE is ignored, because empty credentials or an empty token are given; unset CLUSTER_CREDENTIALS and CLUSTER_TOKEN to use the file")
+	}
 	if credentials != "" {
 		config.User, config.Password, _ = strings.Cut(credentials, ":")
 		if config.User == "" {

@@ -40,6 +40,10 @@ func TestCredentialsFromFile(t *testing.T) {
 	if code, out := run(file + "x"); code != 1 || !strings.Contains(out, "CLUSTER_CREDENTIALS_FILE") {
 		t.Errorf("without the file: exit %d: %s", code, out)
 	}
+	t.Setenv("CLUSTER_CREDENTIALS", "")
+	if code, out := run(file); code != 0 || user != "" || !strings.Contains(out, "CLUSTER_CREDENTIALS_FILE is ignored") {
+		t.Errorf("beside an empty variable: exit %d, user %q: %s", code, user, out)
+	}
 }
 
 // TestClientCertificate presents a client certificate to a peer that requires one.
