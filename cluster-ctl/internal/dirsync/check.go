@@ -27,9 +27,13 @@ func (r *run) begin(ctx context.Context) error {
 	}
 	r.result.Published, r.namePins = name.Name, r.Publish != "" && pinsTarget(name)
 	r.published, r.result.OwnedName = name.Path, name
+	if r.namePins && (r.Params.ExpireIn > 0 || !r.Params.ExpireAt.IsZero()) {
+		r.warn(fmt.Sprintf("the name %s keeps what it publishes after the version has expired, until it points elsewhere or is removed", r.Publish))
+	}
 	check, err := fromCurrentPeer(func() (api.SyncCheck, error) { return r.cluster.SyncCheck(ctx, r.pin(), api.Cid{}, 0) })
 	if err == nil {
 		r.newOptions, r.scopes = !check.SameOptions, check.Scopes
+		r.warn(check.Warning)
 		if r.checkScopes(pins, r.result.Previous) != nil { // even if no file has changed
 			err = r.checkScopes(pins, api.Cid{})
 		}

@@ -3,6 +3,7 @@ package versions
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"slices"
 
@@ -29,6 +30,9 @@ func (s Service) check(ctx context.Context, req ops.SyncRequest) (out api.SyncCh
 	}
 	out.SameOptions = len(versions) > 0 && s.optionsAfter(versions[0], req.SyncPin).Same(versions[0].Options)
 	if !req.Cid.Defined() {
+		if len(versions) > 0 {
+			out.Warning = s.unrepeatedWarning(versions[0], req.SyncPin)
+		}
 		return out, nil
 	}
 	if err := s.checkChange(ctx, versions, req.Cid, req.SyncPin); err != nil {
@@ -85,6 +89,16 @@ func copiesWarning(by api.Caller, version api.Claim, want *api.PinOptions) strin
 		return ""
 	}
 	return reduction.Warning(by, version.ID, &version.Options)
+}
+
+// unrepeatedWarning names the options of the newest version that pin does not repeat.
+func (s Service) unrepeatedWarning(newest api.Claim, pin api.SyncPin) string {
+	asked := s.asNewest(api.PinRequest{Cid: newest.ID.Cid}, pin, []api.Claim{newest}).Options
+	values, flags := reduction.Unrepeated(asked, newest.Options, s.optionsAfter(newest, pin))
+	if flags == "" {
+		return ""
+	}
+	return fmt.Sprintf("this run does not repeat options of the previous version: %s; to keep them, give them in every run (%s)", values, flags)
 }
 
 // optionsAfter returns the options that a version gets if it is pinned again. It assumes that the cluster's defaults have not changed.

@@ -19,6 +19,17 @@ const (
 // ResetWarning names the options that a request with the options asked has changed from old to next without
 // setting them, and says how to keep them. It returns "" if there are none.
 func ResetWarning(id api.Cid, asked, old, next api.PinOptions) string {
+	values, flags := Unrepeated(asked, old, next)
+	if flags == "" {
+		return ""
+	}
+	return fmt.Sprintf("Pinning %s again reset the options that were not repeated: %s. To keep them, pin it again with these values (%s in cluster-ctl).",
+		id, values, flags)
+}
+
+// Unrepeated lists the options of old that differ in next although asked does not set them: their former values, and
+// their flags in cluster-ctl. Both are "" if there are none.
+func Unrepeated(asked, old, next api.PinOptions) (formerValues, flagNames string) {
 	if asked.Mode == api.ModeRecursive { // the APIs fill in this default
 		asked.Mode = ""
 	}
@@ -38,11 +49,7 @@ func ResetWarning(id api.Cid, asked, old, next api.PinOptions) string {
 		}
 		flags = append(flags, "--"+option.Params[0].Flag)
 	}
-	if len(flags) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("Pinning %s again reset the options that were not repeated: %s. To keep them, pin it again with these values (%s in cluster-ctl).",
-		id, list(append(values, metadata...)), strings.Join(flags, ", "))
+	return list(append(values, metadata...)), strings.Join(flags, ", ")
 }
 
 // lostMetadata returns the entries of old whose keys next lacks, except those that the cluster writes.
