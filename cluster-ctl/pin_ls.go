@@ -69,7 +69,7 @@ func (p *program) listPins(c *cli.Context) error {
 		return err
 	}
 	status, _ := p.cluster.Status(c.Context, cid, false) // without it, the copies are shown as unknown
-	_, err = fmt.Fprintf(p.Out, "\nComplete copies: %s\n", completeCopies(copies.Of(pin, status)))
+	_, err = fmt.Fprintf(p.Out, "\n%s\n", describeCopies(copies.Of(pin, status)))
 	return err
 }
 

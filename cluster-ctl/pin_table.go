@@ -28,3 +28,11 @@ func completeCopies(s copies.Summary) string {
 	}
 	return strconv.Itoa(s.Complete)
 }
+
+// describeCopies does not claim that a peer has all of a pin that is in shards.
+func describeCopies(s copies.Summary) string {
+	if s.Pin.RootOnly() {
+		return "In shards, as safe as this many complete copies: " + completeCopies(s)
+	}
+	return "Complete copies: " + completeCopies(s)
+}

@@ -14,8 +14,8 @@ func statusCommand(p *program) *cli.Command {
 		Name:      "status",
 		Usage:     "Show the status of pins on each peer",
 		ArgsUsage: "[CID...]",
-		Description: "Without a CID, shows all pins of the namespace. Each PINNED stands for one complete copy of the content. A " +
-			"failed pin shows the reason, the number of attempts and the time of the next retry.\n\n" +
+		Description: "Without a CID, shows all pins of the namespace. Each PINNED stands for one complete copy of the content, " +
+			"or for a pin in shards, its root and as much redundancy. A failed pin shows the reason, the number of attempts and the time of the next retry.\n\n" +
 			"Without --namespace, an administrator also gets the status of a CID that only other namespaces pin.\n\n" +
 			"--filter stuck lists the pins that have no reachable complete copy and make no progress.\n\n" + allNamespacesHelp + "\n\n" +
 			"Examples:\n  cluster-ctl status CID\n  cluster-ctl status --name photos\n  cluster-ctl status --filter error --watch",

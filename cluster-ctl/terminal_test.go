@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/pinwait"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 )
@@ -128,6 +129,14 @@ func TestPinLsShowsCompleteCopies(t *testing.T) {
 		if _, out := run(append([]string{"pin", "ls"}, args...)...); !strings.Contains(out, want) {
 			t.Errorf("one of two holders has failed:\n%s", out)
 		}
+	}
+}
+
+func TestShardsAreNotCompleteCopies(t *testing.T) {
+	pin := api.Pin{Cid: rawCid(t, "x"), Sharding: &api.Sharding{State: api.ShardsStored}}
+	pin.Mode = api.ModeRecursive
+	if got := describeCopies(copies.Summary{Pin: pin}); !strings.HasPrefix(got, "In shards") {
+		t.Error(got)
 	}
 }
 
