@@ -9471,7 +9471,7 @@ paths:
           name: newest
           schema:
             type: string
-        - description: the target of an owned name, which stays; `keep` then counts a version that is yet to come, and others go only if that makes room for it in the quota
+        - description: the target of an owned name or a version, which stays; `keep` then counts a version that is yet to come, and others go only if that makes room for it in the quota
           in: query
           name: published
           schema:
@@ -15133,7 +15133,7 @@ components:
           description: those that the caller may use
           type: string
         warning:
-          description: names the requested options that the given version would not get
+          description: names the requested options that the given version would not get, or without a version, those of the newest one that the request does not repeat
           type: string
       required:
         - scopes

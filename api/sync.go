@@ -18,7 +18,8 @@ type SyncCheck struct {
 	Scopes      Scopes `json:"scopes"`       // those that the caller may use
 	SameOptions bool   `json:"same_options"` // the newest version already has the pin options of the request
 
-	// Warning names the requested options that the given version would not get.
+	// Warning names the requested options that the given version would not get, or without a version, those of the
+	// newest one that the request does not repeat.
 	Warning string `json:"warning,omitempty"`
 	// Damaged answers SyncPin.Verify: no holder has shown an intact copy.
 	Damaged bool `json:"damaged,omitempty"`
@@ -42,8 +43,8 @@ type SyncRetention struct {
 	// Newest, if defined, makes the request fail with CodeConflict if another version is the newest.
 	Newest Cid
 	// Published, if defined, asks for room in the quota for the next version, which counts toward Keep. It is the
-	// target of an owned name, and stays. Other versions are retired only if the next one would not fit otherwise,
-	// and fits without them. Peers of 0.5 and earlier do not support it.
+	// target of an owned name or a version, and stays. Other versions are retired only if the next one would not fit
+	// otherwise, and fits without them. Peers of 0.5 and earlier do not support it.
 	Published Cid
 	Size      uint64 // of the next version, in bytes; required with Published
 }

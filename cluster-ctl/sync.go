@@ -34,7 +34,7 @@ func syncCommand(p *program) *cli.Command {
 		Usage:     "Upload a directory's changes; with --publish, publish a site",
 		ArgsUsage: "PATH",
 		Description: "Pins a directory or file as the newest version of --name, with the CID that 'add -r' gives. It sends only the blocks that " +
-			"the earlier versions lack. Those are unpinned once the new one has enough copies, or unpublished ones earlier if --publish needs their room in the quota; " +
+			"the earlier versions lack. Those are unpinned once the new one has enough copies, or earlier if they are unpublished or look broken and the quota needs their room; " +
 			"pins that sync did not make are never changed. " +
 			"Each version has the pin options of its own run. To resume an interrupted run, repeat the command.\n\n" +
 			"Examples:\n  cluster-ctl sync ./site --name website\n  cluster-ctl sync ./site --name website --keep 3 --publish www\n" +

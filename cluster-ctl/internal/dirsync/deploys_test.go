@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
@@ -87,6 +88,29 @@ func TestDeploysFitTheQuota(t *testing.T) {
 			return err == nil
 		})
 		u.wantVersions(third.Cid, second.Cid)
+	})
+	t.Run("broken-build-without-name", func(t *testing.T) {
+		u := customer(t, api.NamespaceChange{MaxBytes: new(uint64(25 << 10))})
+		u.Publish = ""
+		u.writeRandom(indexPage, 10<<10)
+		first := must(u.try())(t)
+		check(t, u.remove(indexPage))
+		u.writeRandom("image", 10<<10)
+		broken := u.wantKept("looks unbuilt")
+		u.writeRandom(indexPage, 10<<10)
+		if _, err := u.try(); api.CodeOf(err) != api.CodeOverQuota {
+			t.Errorf("a version that does not fit beside the good one gives %v", err)
+		}
+		u.wantVersions(broken.Cid, first.Cid)
+		u.writeRandom(indexPage, 10)
+		u.wantVersions(must(u.try())(t).Cid)
+	})
+	t.Run("expiry", func(t *testing.T) {
+		u := customer(t, api.NamespaceChange{MaxBytes: maxBytes})
+		u.Params.ExpireIn = time.Hour
+		u.writeRandom(indexPage, 10)
+		got := must(u.try())(t)
+		u.expect(strings.Contains(strings.Join(got.Warnings, "\n"), "the name www keeps"), "a published version that expires", got)
 	})
 	t.Run("absent-targets", func(t *testing.T) {
 		u := customer(t, api.NamespaceChange{MaxPending: new(uint64(3))})

@@ -54,15 +54,17 @@ func (r *run) finish(ctx context.Context) error {
 }
 
 // makeRoom follows a refusal by the quota. It has the versions retired early that the run would retire at its end,
-// except the published one, if the new one then fits. It reports whether any has gone.
+// except the live one, if the new one then fits. It reports whether any has gone.
 func (r *run) makeRoom(ctx context.Context, pins []api.SyncVersion) (bool, error) {
-	root, _, _ := strings.Cut(strings.TrimPrefix(string(r.published), "/ipfs/"), "/")
-	published, err := api.ParseCid(root)
-	if err != nil || !published.Defined() || r.doubt.reason != "" || len(r.surplus(pins, r.result.Cid)) == 0 {
+	if r.doubt.reason != "" || len(r.surplus(pins, r.result.Cid)) == 0 {
 		return false, nil
 	}
+	live, err := r.live(ctx, pins)
+	if err != nil || !live.Defined() {
+		return false, err
+	}
 	old, err := r.cluster.SyncRetire(ctx, api.SyncRetention{Name: r.Params.Name, Keep: r.Keep, Force: r.Force,
-		Published: published, Size: r.tree.bytes})
+		Published: live, Size: r.tree.bytes})
 	if code := api.CodeOf(err); code == api.CodeUnsupported || code == api.CodeInvalid { // the peer is older
 		return false, nil
 	}
@@ -74,6 +76,24 @@ func (r *run) makeRoom(ctx context.Context, pins []api.SyncVersion) (bool, error
 		}
 	}
 	return len(r.result.Retired) > before, err
+}
+
+// live returns the target of the published name. Without a name, it returns the newest good version if one that was
+// held back takes up room. Any other version might be the one that readers use, so the result is undefined then.
+func (r *run) live(ctx context.Context, pins []api.SyncVersion) (api.Cid, error) {
+	if r.published != "" {
+		root, _, _ := strings.Cut(strings.TrimPrefix(string(r.published), "/ipfs/"), "/")
+		target, _ := api.ParseCid(root) // undefined for another IPNS name
+		return target, nil
+	}
+	held, err := r.heldBack(ctx, pins)
+	at := slices.IndexFunc(pins, func(v api.SyncVersion) bool {
+		return !v.Part && !v.Retired && !slices.ContainsFunc(held, func(h api.SyncVersion) bool { return h.Cid == v.Cid })
+	})
+	if err != nil || len(held) == 0 || at < 0 {
+		return api.Cid{}, err
+	}
+	return pins[at].Cid, nil
 }
 
 // pinsTarget is false for a name that was last published with --no-pin.

@@ -72,11 +72,14 @@ func (s Service) surplus(ctx context.Context, older []api.Claim, keep int) ([]ap
 	return older, nil
 }
 
-// unpublished returns the claim of a name on r.Published, and the versions that are to make room for the next one. They
-// are among those that would go once that is stored. A rollback, a restore or a sync that was killed leaves them.
+// unpublished returns the claim of a name or version on r.Published, and the versions that are to make room for the next one.
+// They are among those that would go once that is stored. A rollback, a restore, a broken build or a sync that was killed leaves them.
 func (s Service) unpublished(ctx context.Context, r api.SyncRetention, versions, parts []api.Claim) (target api.Claim, surplus []api.Claim, _ error) {
 	claims, err := s.Pinset.ClaimsOf(caller.Of(ctx).In(), r.Published.Cid)
 	at := slices.IndexFunc(claims, func(c api.Claim) bool { return c.ID.IsName() && !c.Pending && !held.IsEarlierTarget(c) })
+	if at < 0 {
+		claims, at = slices.Clone(versions), slices.IndexFunc(versions, func(v api.Claim) bool { return v.ID.Cid == r.Published })
+	}
 	if err != nil || at < 0 || s.checkQuota(ctx, r.Size, parts) == nil {
 		return target, nil, err
 	}

@@ -135,7 +135,7 @@ var SyncRetire = operation.Op[api.SyncRetention, []api.SyncVersion]{
 		param.Query("force", param.Bool, func(r *api.SyncRetention) *bool { return &r.Force }, "retire protected versions too"),
 		param.Query("newest", param.Cid, func(r *api.SyncRetention) *api.Cid { return &r.Newest }, "fail with `conflict` if another version is the newest"),
 		param.Query("published", param.Cid, func(r *api.SyncRetention) *api.Cid { return &r.Published },
-			"the target of an owned name, which stays; `keep` then counts a version that is yet to come, and others go only if that makes room for it in the quota"),
+			"the target of an owned name or a version, which stays; `keep` then counts a version that is yet to come, and others go only if that makes room for it in the quota"),
 		param.Query("size", param.Size, func(r *api.SyncRetention) *uint64 { return &r.Size }, "with `published`, the bytes of the next version"),
 	},
 	Validate: func(r api.SyncRetention) error {
