@@ -167,6 +167,7 @@ func (s *side) lastErrors() string {
 
 // run runs one line of a script, and waits until the namespace has all the content that it can get.
 func (s *side) run(line string) outcome {
+	targets := s.targets()
 	stdout, code := s.shell(line)
 	result := outcome{"exit": strconv.Itoa(code)}
 	if !strings.HasPrefix(line, "text ") && code == 0 {
@@ -184,10 +185,47 @@ func (s *side) run(line string) outcome {
 		}
 		return nil
 	})
+	s.awaitRelease(targets)
 	for name, route := range map[string]string{"pins": "/allocations?", "trash": "/trash?", "names": "/owned-names?", "namespace": "/namespaces/" + s.namespace} {
 		result.add(name, s.get(s.peer.t.Context(), route))
 	}
 	return result
+}
+
+// targets returns the paths that the names of the namespace pin.
+func (s *side) targets() (paths []api.Path) {
+	for _, name := range getAll[api.OwnedName](s, "/owned-names?") {
+		if name.Pinned {
+			paths = append(paths, name.Path)
+		}
+	}
+	return paths
+}
+
+// awaitRelease waits until the leader has given an expiry to those of the earlier targets that no name pins now.
+// Another pin of the same CID can hide the expiry, so the wait ends without an error.
+func (s *side) awaitRelease(earlier []api.Path) {
+	current := s.targets()
+	earlier = slices.DeleteFunc(earlier, func(path api.Path) bool { return slices.Contains(current, path) })
+	unreleased := func(pin api.Pin) bool {
+		return pin.ExpireAt.IsZero() && slices.Contains(earlier, api.Path("/ipfs/"+pin.Cid.String()))
+	}
+	deadline := time.Now().Add(3 * time.Second)
+	for len(earlier) > 0 && time.Now().Before(deadline) && slices.ContainsFunc(getAll[api.Pin](s, "/allocations?"), unreleased) {
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// getAll reads a listing that has one value on each line.
+func getAll[T api.OwnedName | api.Pin](s *side, route string) (all []T) {
+	for decoder := json.NewDecoder(bytes.NewReader(s.get(s.peer.t.Context(), route))); decoder.More(); {
+		var one T
+		if err := decoder.Decode(&one); err != nil {
+			s.peer.t.Fatalf("%s: GET %s: %v", s.name, route, err)
+		}
+		all = append(all, one)
+	}
+	return all
 }
 
 func (s *side) countPins(ctx context.Context, statuses string) int {
