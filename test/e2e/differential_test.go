@@ -210,9 +210,14 @@ func (s *side) awaitRelease(earlier []api.Path) {
 	unreleased := func(pin api.Pin) bool {
 		return pin.ExpireAt.IsZero() && slices.Contains(earlier, api.Path("/ipfs/"+pin.Cid.String()))
 	}
-	deadline := time.Now().Add(3 * time.Second)
-	for len(earlier) > 0 && time.Now().Before(deadline) && slices.ContainsFunc(getAll[api.Pin](s, "/allocations?"), unreleased) {
-		time.Sleep(20 * time.Millisecond)
+	err := poll(s.peer.t.Context(), 3*time.Second, func(context.Context) error {
+		if len(earlier) > 0 && slices.ContainsFunc(getAll[api.Pin](s, "/allocations?"), unreleased) {
+			return fmt.Errorf("one of the former targets %v has no expiry", earlier)
+		}
+		return nil
+	})
+	if err != nil {
+		s.peer.t.Logf("%s: %v", s.name, err)
 	}
 }
 
