@@ -4,7 +4,7 @@
 #
 # It needs BuildKit, the default of Docker since version 23.
 
-ARG GO_VERSION=1.26.12
+ARG GO_VERSION=1.27.5
 FROM golang:${GO_VERSION} AS build
 WORKDIR /src
 ENV CGO_ENABLED=0 GOMODCACHE=/go/pkg/mod GOCACHE=/root/.cache/go-build

@@ -32,7 +32,7 @@ func TestOpenAndCloseLeaksNothing(t *testing.T) {
 	for range more {
 		goroutines()
 	}
-	// Kubo v0.43.1 never closes the provider query manager of a node.
+	// Kubo v0.43.2 never closes the provider query manager of a node.
 	const kubos = 3
 	limit, last := first+more*kubos+5, settle()
 	for end := time.Now().Add(20 * time.Second); last > limit && time.Now().Before(end); {

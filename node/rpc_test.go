@@ -24,7 +24,7 @@ func TestRPC(t *testing.T) {
 	for _, test := range []struct{ path, want string }{
 		{"cat?arg=" + root.String(), "hello"},
 		{"block/get?arg=" + root.String(), "hello"},
-		{"version", `"Version":"0.43.1"`},
+		{"version", `"Version":"0.43.2"`},
 		{"resolve?arg=" + root.String(), root.String()},
 		{"files/mkdir?arg=/d", ""},
 		{"files/ls", `"Name":"d"`},

@@ -20,6 +20,7 @@ func TestBulkPausesBehindAProxy(t *testing.T) {
 		"/pins":        {cidA.String(), cidB.String(), `{"end":true}`},
 	} {
 		synctest.Test(t, func(t *testing.T) {
+			t.Cleanup(func() { synctest.Sleep(time.Second) }) // net/http lingers after an unread body
 			reader, writer := io.Pipe()
 			defer writer.Close()
 			go fmt.Fprintf(writer, "{\"cid\":%q}\n{\"cid\":", cidA)

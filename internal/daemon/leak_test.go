@@ -68,7 +68,7 @@ func TestStartsAndStops(t *testing.T) {
 		rounds = 10
 	}
 	first := run(5) // warm up once-per-process state
-	// Kubo v0.43.1 never closes the provider query manager of a node, which holds the node.
+	// Kubo v0.43.2 never closes the provider query manager of a node, which holds the node.
 	const kubos = 3
 	kubosHeap := int64(1 << 20)
 	if pebbleUsesHeap {

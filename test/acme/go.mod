@@ -1,6 +1,6 @@
 module github.com/holdfast-ipfs/holdfast/test/acme
 
-go 1.26.5
+go 1.27.0
 
 tool (
 	github.com/caddyserver/caddy/v2/cmd/caddy

@@ -1,6 +1,6 @@
 module github.com/holdfast-ipfs/holdfast/tools/deb
 
-go 1.26.5
+go 1.27.0
 
 require github.com/goreleaser/nfpm/v2 v2.48.0
 

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // net/http notices that a connection is closed only once the request's body has been read.
@@ -22,6 +23,7 @@ func TestShutdownCancelsRequestWithUnreadBody(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				requests, release := make(chan context.Context, 1), make(chan struct{})
 				t.Cleanup(func() { // runs after the server's
+					defer synctest.Sleep(time.Second) // net/http lingers after an unread body
 					defer close(release)
 					if synctest.Wait(); (<-requests).Err() == nil {
 						t.Error("the request outlives the server")

@@ -1,6 +1,6 @@
 module github.com/holdfast-ipfs/holdfast/test/compat/clusterclient
 
-go 1.26.5
+go 1.27.0
 
 require (
 	github.com/ipfs-cluster/ipfs-cluster v1.1.6
