@@ -195,7 +195,8 @@ func (m *Mounts) options(kind string, cached time.Duration) *fs.Options {
 	o := &fs.Options{NullPermissions: true, UID: uint32(os.Getuid()), GID: uint32(os.Getgid()), EntryTimeout: &cached, AttrTimeout: &cached,
 		MountOptions: fuse.MountOptions{AllowOther: m.host.AllowOther, DirectMount: true, Name: "holdfast",
 			FsName: m.source(kind), MaxReadAhead: kubomount.MaxReadAhead,
-			Logger: slog.NewLogLogger(m.host.Logger.Handler(), slog.LevelDebug)}}
+			PanicHandler: func(cause any) fuse.Status { panic(cause) }, // recovery could leave MFS locked or half written
+			Logger:       slog.NewLogLogger(m.host.Logger.Handler(), slog.LevelDebug)}}
 	if m.host.AllowOther {
 		o.Options = []string{"default_permissions"}
 	}

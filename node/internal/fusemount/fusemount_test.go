@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"reflect"
 	"strings"
 	"syscall"
 	"testing"
@@ -58,6 +59,10 @@ func (f files) Lookup(c <-chan struct{}, _ *fuse.InHeader, _ string, _ *fuse.Ent
 
 func (f files) Write(c <-chan struct{}, _ *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
 	return uint32(len(data)), f.answer(c)
+}
+
+func (f files) Writev(c <-chan struct{}, in *fuse.WriteIn, data [][]byte) (uint32, fuse.Status) {
+	return f.Write(c, in, data[0])
 }
 
 func (f files) Flush(c <-chan struct{}, _ *fuse.FlushIn) fuse.Status { return f.answer(c) }
@@ -147,7 +152,11 @@ func TestWritesHoldOffGC(t *testing.T) {
 	w := newWritableFS(&guardedFS{files{fuse.NewDefaultRawFileSystem(), func(<-chan struct{}) fuse.Status { return status }}, h.host()})
 	write := func(file uint64) {
 		t.Helper()
-		if n, status := w.Write(nil, &fuse.WriteIn{Fh: file}, []byte("some")); n != 4 || !status.Ok() {
+		n, status := w.Writev(nil, &fuse.WriteIn{Fh: file}, [][]byte{[]byte("some")})
+		if status == fuse.ENOSYS { // as go-fuse's server does
+			n, status = w.Write(nil, &fuse.WriteIn{Fh: file}, []byte("some"))
+		}
+		if n != 4 || !status.Ok() {
 			t.Fatalf("write: %d %v", n, status)
 		}
 	}
@@ -183,5 +192,12 @@ func TestConditionsDoNotWait(t *testing.T) {
 	defer m.mu.Unlock()
 	if told := m.Conditions(); len(told) != 1 || !strings.Contains(told[0].Message, "not an absolute path") {
 		t.Errorf("it says %+v", told)
+	}
+}
+
+// The wrappers embed the file system, so a request that go-fuse adds would bypass them.
+func TestEveryRequestIsReviewed(t *testing.T) {
+	if got, reviewed := reflect.TypeFor[fuse.RawFileSystem]().NumMethod(), 44; got != reviewed {
+		t.Errorf("fuse.RawFileSystem has %d methods, not %d; check whether guardedFS and writableFS must wrap the new ones", got, reviewed)
 	}
 }

@@ -84,6 +84,11 @@ func (w *writableFS) Write(c <-chan struct{}, in *fuse.WriteIn, data []byte) (wr
 	return written, status
 }
 
+// Writev makes go-fuse fall back to Write, which holds off GC.
+func (*writableFS) Writev(<-chan struct{}, *fuse.WriteIn, [][]byte) (uint32, fuse.Status) {
+	return 0, fuse.ENOSYS
+}
+
 // Flush is called when a file is closed.
 func (w *writableFS) Flush(c <-chan struct{}, in *fuse.FlushIn) fuse.Status {
 	return w.releaseLease(in.Fh, w.do(c, func(c <-chan struct{}) fuse.Status { return w.RawFileSystem.Flush(c, in) }))
