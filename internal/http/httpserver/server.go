@@ -140,6 +140,7 @@ func Open(a API, shared Shared) (*Server, error) {
 		ConnState:         trackState,
 		ErrorLog:          slog.NewLogLogger(shared.Logger.With("api", a.Name).Handler(), slog.LevelDebug),
 	}
+	s.server.DisableClientPriority = true // or one large download could delay the others on its HTTP/2 connection
 	s.server.RegisterOnShutdown(sync.OnceFunc(func() { close(s.stopping) }))
 	if shared.Certificate != nil {
 		s.server.TLSConfig = shared.Certificate.tlsConfig(shared.Auth)
