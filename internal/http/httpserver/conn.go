@@ -183,12 +183,12 @@ func (c *conn) awaitFirstRequest() bool {
 	return c.Conn.SetReadDeadline(time.Now().Add(idleTimeout)) == nil
 }
 
-// markStarted records that a request has arrived. The first one may arrive with the end of the TLS
+// setStarted records whether a request has arrived. The first one may arrive with the end of the TLS
 // handshake, so that no read waited for it.
-func (c *conn) markStarted() {
+func (c *conn) setStarted(started bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.started = true
+	c.started = started
 }
 
 // Read reads from the connection. It also sets the deadlines of the first request, and records a

@@ -249,10 +249,13 @@ func trackState(nc net.Conn, state http.ConnState) {
 		c.memory.begin(isTLS, false)
 	case http.StateActive:
 		c.memory.pause()
-		c.markStarted()
+		c.setStarted(true)
 		c.listener.mu.Lock()
 		c.listener.markActive(c)
 		c.listener.mu.Unlock()
+	case http.StateHijacked: // a tunnel, which comes back as a new connection
+		c.setStarted(false)
+		fallthrough
 	case http.StateIdle:
 		c.memory.begin(isTLS, isTLS && secure.ConnectionState().NegotiatedProtocol == "h2")
 		c.endDrain()

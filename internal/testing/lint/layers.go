@@ -78,7 +78,7 @@ var layers = []layer{
 	{pkg: "node", why: whyComponent, may: with(storage, "internal/trackerseam",
 		"internal/shard/manifest", "internal/shard/stripe",
 		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
-		"internal/http/httpx/ignored", "internal/http/httpx/route", "internal/p2p/mesh", "internal/p2p/swarm",
+		"internal/http/httpx/ignored", "internal/http/httpx/route", "internal/http/httpx/tunnel", "internal/p2p/mesh", "internal/p2p/swarm",
 		"internal/nodeseam", "internal/content/peerread", "internal/content/readahead", "internal/content/reuse", "internal/content/site")},
 
 	{pkg: "internal/shard/decode", may: []string{"internal/content/dag", "internal/shard/manifest", "internal/shard/stripe"}, why: whyComponent},

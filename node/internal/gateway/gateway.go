@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/tunnel"
 )
 
 // Config configures a gateway.
@@ -77,17 +78,8 @@ func New(c Config) (http.Handler, error) {
 	paths.Handle("/ipns/", handler)
 	c.mountRouting(config, paths)
 	hosts := relativeListings(boxo.NewHostnameHandler(config, backend, paths))
-	return acceptConnect(c.withDomainCheck(boxo.NewHeaders(nil).WithDeprecatedXIpfsPath().ApplyCors().Wrap(hosts))), nil
-}
-
-// acceptConnect lets browsers use the gateway as their HTTP proxy, to reach subdomains without DNS.
-// It accepts CONNECT without opening a tunnel, so the requests that follow come to the gateway.
-func acceptConnect(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodConnect {
-			next.ServeHTTP(w, r)
-		}
-	})
+	// Browsers use the gateway as their HTTP proxy, to reach subdomains without DNS.
+	return tunnel.ToSelf(c.withDomainCheck(boxo.NewHeaders(nil).WithDeprecatedXIpfsPath().ApplyCors().Wrap(hosts))), nil
 }
 
 // request is the per-request state, carried in the context.

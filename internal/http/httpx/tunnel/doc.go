@@ -1,0 +1,2 @@
+// Package tunnel lets a client use a server as its HTTP proxy, with that server as the only destination.
+package tunnel
