@@ -59,9 +59,12 @@ func decode(data []byte, out any) error {
 	} else {
 		err = json.Unmarshal(data, out)
 	}
-	var syntax *json.SyntaxError
-	if errors.As(err, &syntax) && syntax.Offset == int64(len(data)) {
-		return io.ErrUnexpectedEOF // valid but truncated
+	if _, invalid := errors.AsType[*json.SyntaxError](err); invalid {
+		// Unlike Unmarshal, a Decoder tells truncated input from invalid input.
+		cause := json.NewDecoder(bytes.NewReader(data)).Decode(new(json.RawMessage))
+		if errors.Is(cause, io.EOF) || errors.Is(cause, io.ErrUnexpectedEOF) {
+			return io.ErrUnexpectedEOF
+		}
 	}
 	return err
 }
