@@ -1,6 +1,7 @@
 package replace
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -79,17 +80,23 @@ type replacement struct {
 // requestedAgain reports whether a user may have pinned old again. A new revision alone does not
 // imply that for a marked pin, because repair also changes it.
 func (r replacement) requestedAgain(old api.Pin) bool {
-	return requestHash(old) != r.RequestHash || r.Unmarked && old.Revision != r.Revision
+	same := requestHash(old) == r.RequestHash || escapedRequestHash(old) == r.RequestHash
+	return !same || r.Unmarked && old.Revision != r.Revision
 }
 
 // requestHash hashes the fields of a pin that its requests set, including the time.
-func requestHash(pin api.Pin) string {
+func requestHash(pin api.Pin) string { return hashRequest(pin, "\ufffd") }
+
+// escapedRequestHash is the requestHash of releases up to 0.5, whose JSON had an escape for invalid UTF-8.
+func escapedRequestHash(pin api.Pin) string { return hashRequest(pin, `\ufffd`) }
+
+func hashRequest(pin api.Pin, invalidUTF8 string) string {
 	pin.Allocations, pin.Revision = nil, 0
 	data, err := json.Marshal(pin)
 	if err != nil {
 		return "" // matches no real hash
 	}
-	sum := sha256.Sum256(data)
+	sum := sha256.Sum256(bytes.ReplaceAll(data, []byte("\ufffd"), []byte(invalidUTF8)))
 	return hex.EncodeToString(sum[:])
 }
 

@@ -1,7 +1,11 @@
 package replace
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
 	"iter"
 	"log/slog"
 	"maps"
@@ -320,4 +324,20 @@ func TestUnprovenPinReplacesNothing(t *testing.T) {
 			t.Error("the healthy pin is gone")
 		}
 	})
+}
+
+// Releases that were built with Go 1.26 hashed an escape in place of invalid UTF-8.
+func TestStoredHashOfInvalidUTF8(t *testing.T) {
+	pin := api.Pin{Name: "caf\xe9"}
+	data, err := json.Marshal(api.Pin{Name: "caf?"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	sum := sha256.Sum256(bytes.Replace(data, []byte("?"), []byte(`\ufffd`), 1))
+	for _, hash := range []string{hex.EncodeToString(sum[:]), requestHash(pin)} {
+		r := replacement{RequestHash: hash}
+		if r.requestedAgain(pin) || !r.requestedAgain(api.Pin{Name: "other"}) {
+			t.Errorf("the hash %s does not identify the pin", hash)
+		}
+	}
 }
