@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -223,7 +222,7 @@ func describeJSONError(err error) error {
 	case errors.As(err, &kind) && kind.Field == "":
 		return fmt.Errorf("got a JSON %s", kind.Value)
 	case errors.As(err, &kind):
-		return fmt.Errorf("%q cannot be a JSON %s", strings.TrimPrefix(kind.Field, "PinOptions."), kind.Value)
+		return fmt.Errorf("%q cannot be a JSON %s", kind.Field, kind.Value)
 	}
 	return err
 }

@@ -57,12 +57,14 @@ func (e *Effective) readFile(path string) []error {
 // checkJSON locates a syntax error or a duplicate key. It quotes no value: the file may hold passwords.
 func checkJSON(text string) error {
 	if invalid, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), new(json.RawMessage))); ok {
-		offset := max(int(invalid.Offset)-1, 0)
+		offset := textfile.InvalidJSONAt(text, invalid)
 		before, rest := strings.TrimSpace(text[:offset]), text[offset:]
 		_, cause, _ := strings.Cut(invalid.Error(), "' ") // drop the offending character, which may be part of a password
 		switch err := json.NewDecoder(strings.NewReader(text)).Decode(new(json.RawMessage)); {
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			cause = "the file is empty or truncated"
+		case strings.HasPrefix(invalid.Error(), "invalid escape sequence"):
+			cause = `write a backslash in a string as \\`
 		case strings.HasSuffix(before, ",") && strings.IndexAny(rest, "}]") == 0:
 			offset, cause = strings.LastIndexByte(text[:offset], ','), "JSON allows no comma before "+rest[:1]
 		case strings.IndexAny(rest, "/#") == 0:

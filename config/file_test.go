@@ -20,6 +20,9 @@ func TestFileErrorsNameTheLine(t *testing.T) {
 		"{\n\"peername\": \"Z\xfcrich\"}":        "line 2: the text is not UTF-8",
 		"{\n\"log\": {\n\"levl\": 1}}":           `line 3: unknown key "log.levl"`,
 		"{\n\"cluster\": {\n\"voters\": \"x\"}}": "line 3: cluster.voters",
+		`{"peername": “a”}`:                      "line 1, column 14: JSON strings are in straight double quotes",
+		`{"peername": "C:\Users"}`:               `write a backslash in a string as \\`,
+		`{"peername": "se\u' ret"}`:              `write a backslash in a string as \\;`,
 		"null":                                   "expected a JSON object",
 		"":                                       "empty or truncated",
 	} {

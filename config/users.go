@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"strings"
 	"unicode"
 
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
 // users maps user names to passwords or their bcrypt hashes. Parse errors quote neither passwords
@@ -124,34 +126,37 @@ func (u users) add(name, password string) error {
 // parseUsersObject parses a JSON object of users. Unlike encoding/json, it rejects duplicate keys.
 func parseUsersObject(text string) (users, error) {
 	decoder := json.NewDecoder(strings.NewReader(text))
-	syntaxError := func(what string) error {
-		line := 1 + strings.Count(text[:min(int(decoder.InputOffset()), len(text))], "\n")
+	syntaxError := func(what string, cause error) error {
+		line, _ := textfile.Position(text, textfile.JSONErrorOffset(decoder, cause))
 		return fmt.Errorf("line %d: %s; the format is %s", line, what, jsonUsers)
 	}
 	if _, err := decoder.Token(); err != nil {
-		return nil, syntaxError("not a JSON object")
+		return nil, syntaxError("not a JSON object", err)
 	}
 	found := users{}
-	for decoder.More() {
+	for {
 		key, err := decoder.Token()
+		if key == json.Delim('}') {
+			break
+		}
+		if errors.Is(err, io.EOF) {
+			return nil, syntaxError("the JSON object is not closed", err)
+		}
 		name, ok := key.(string)
 		if err != nil || !ok {
-			return nil, syntaxError("expected a quoted user name")
+			return nil, syntaxError("expected a quoted user name", err)
 		}
 		value, err := decoder.Token()
 		password, ok := value.(string)
 		if err != nil || !ok {
-			return nil, syntaxError("expected a quoted password")
+			return nil, syntaxError("expected a quoted password", err)
 		}
 		if err := found.add(name, password); err != nil {
-			return nil, syntaxError(err.Error())
+			return nil, syntaxError(err.Error(), nil)
 		}
 	}
-	if _, err := decoder.Token(); err != nil {
-		return nil, syntaxError("the JSON object is not closed")
-	}
 	if strings.TrimSpace(text[decoder.InputOffset():]) != "" {
-		return nil, syntaxError("unexpected data after the JSON object")
+		return nil, syntaxError("unexpected data after the JSON object", nil)
 	}
 	return found, nil
 }

@@ -58,6 +58,8 @@ func TestUsers(t *testing.T) {
 		{name: "JSON number", file: "{\n\"ann\": 7}", problem: "line 2: expected a quoted password"},
 		{name: "JSON twice", file: `{"ann":"` + p + `","ann":"` + p + `"}`, problem: "duplicate user"},
 		{name: "JSON cut", file: `{"ann":"` + p + `"`, problem: "is not closed"},
+		{name: "JSON, bare name", file: "{\n\"ann\": \"" + p + "\",\nbob: 1}", problem: "line 3: expected a quoted user name"},
+		{name: "JSON, no comma", file: "{\n\"ann\": \"" + p + "\"\n\"bob\": 1}", problem: "line 3: expected a quoted user name"},
 		{name: "JSON and more", file: `{"ann":"` + p + `"} x`, problem: "after the JSON object"},
 		{name: "inline", text: "ann:" + p + "1, bob:" + p + "2", want: map[string]string{"ann": p + "1", "bob": p + "2"}},
 		{name: "inline, one with a colon", text: "ann:" + p + ":x", want: map[string]string{"ann": p + ":x"}},

@@ -46,6 +46,7 @@ func TestBadInputIsRefused(t *testing.T) {
 		{"product.json", `{"name": "a"`, "incomplete"},
 		{"product.json", "{\n\"licence\": \"MIT\"}", `line 2: unknown or repeated field "licence"`},
 		{"product.json", `{"name": "a", "name": "b"}`, "repeated"},
+		{"product.json", "{\n\"name\": \"a\",\n// b\n}", "line 3: invalid character '/'"},
 		{"product.json", `{"name": 1}`, "must be a string"},
 		{"product.json", `{"name": "\u001b[2J"}`, "control characters"},
 		{"product.json", `{} {}`, "after the JSON object"},

@@ -35,13 +35,13 @@ func parseMetadata(text string) (metadata, error) {
 		"homepage": &m.Homepage, "date": &m.Date}
 	decoder := json.NewDecoder(strings.NewReader(text))
 	if err := decodeFields(decoder, fields); err != nil {
+		line, _ := textfile.Position(text, textfile.JSONErrorOffset(decoder, err))
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			err = errors.New("the JSON object is incomplete")
 		}
 		if errors.As(err, new(*json.SyntaxError)) {
 			err = fmt.Errorf("%w; JSON allows no comments, and no comma after the last field", err)
 		}
-		line, _ := textfile.Position(text, int(decoder.InputOffset()))
 		return m, fmt.Errorf("line %d: %w", line, err)
 	}
 	if _, err := time.Parse(time.DateOnly, m.Date); m.Date != "" && err != nil {
@@ -58,10 +58,13 @@ func decodeFields(decoder *json.Decoder, fields map[string]*string) error {
 	if first, err := decoder.Token(); err != nil || first != json.Delim('{') {
 		return errors.New(`expected a JSON object such as {"name": "Tool", "license": "MIT"}`)
 	}
-	for decoder.More() {
+	for {
 		token, err := decoder.Token()
 		if err != nil {
 			return err
+		}
+		if token == json.Delim('}') {
+			break
 		}
 		key, _ := token.(string)
 		field := fields[key]
@@ -81,9 +84,6 @@ func decodeFields(decoder *json.Decoder, fields map[string]*string) error {
 		if strings.ContainsFunc(*field, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }) {
 			return fmt.Errorf("%s has control characters, such as colour codes; remove them", key)
 		}
-	}
-	if _, err := decoder.Token(); err != nil {
-		return err
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
 		return errors.New("unexpected text after the JSON object")

@@ -101,7 +101,7 @@ func parse(text string) (file File, err error) {
 func decode(text string, file *File) error {
 	var invalid *json.SyntaxError
 	if errors.As(json.Unmarshal([]byte(text), new(json.RawMessage)), &invalid) { // its message can quote part of a secret
-		line, column := textfile.Position(text, int(invalid.Offset)-1)
+		line, column := textfile.Position(text, textfile.InvalidJSONAt(text, invalid))
 		return fmt.Errorf("line %d, column %d: invalid JSON (comments and trailing commas are not allowed)", line, column)
 	}
 	decoder := json.NewDecoder(strings.NewReader(text))
