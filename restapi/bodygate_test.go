@@ -1,6 +1,8 @@
 package restapi_test
 
 import (
+	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -45,5 +47,34 @@ func TestBulkPausesBehindAProxy(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The clients of the first releases keep the request open, and a program may wait for each result before its next line.
+func TestBulkAnswersWhileTheClientWaits(t *testing.T) {
+	reader, writer := io.Pipe()
+	defer writer.Close()
+	go fmt.Fprintf(writer, "\n{\"cid\":%q}\n{\"cid\":", cidA)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { writer.Close() })()
+	r, err := http.NewRequestWithContext(ctx, "POST", "http://peer/pins", reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header = http.Header{"Content-Type": {"application/x-ndjson"}, "Expect": {"100-continue"}}
+	service := &fake.Service{OnBulk: echo(nil)}
+	resp, err := pipeClient(t, &http.Server{Handler: restapi.New(service, service, restapi.Config{})}).Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	results := bufio.NewReader(resp.Body)
+	if first, err := results.ReadString('\n'); err != nil || !strings.Contains(first, cidA.String()) {
+		t.Fatalf("the first result: %s%v", first, err)
+	}
+	fmt.Fprintf(writer, "%q}\n", cidB)
+	if second, err := results.ReadString('\n'); err != nil || !strings.Contains(second, cidB.String()) {
+		t.Fatalf("the second result: %s%v", second, err)
 	}
 }

@@ -35,11 +35,7 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 		s.fail(w, r, q.err)
 		return
 	}
-	if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != mediaNDJSON {
-		s.fail(w, r, api.Errorf(api.CodeInvalid, "the body must be %s: one JSON object per line", mediaNDJSON))
-		return
-	}
-	id, err := requestKey(r)
+	id, err := checkBulkHeaders(r)
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -63,6 +59,9 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 		gate.open()
 	}
 	out.hold = out.hold || !r.ProtoAtLeast(1, 1) // buffer for HTTP/1.0 clients, which do not read while they send
+	if !out.spill && !out.hold && r.ProtoMajor == 1 && r.Header.Get("Expect") != "" {
+		lines = gate.headerFirst(ctx, lines)
+	}
 	out.header = func(h http.Header) {
 		if !out.hold {
 			h.Add("Trailer", headerIndex)
@@ -87,6 +86,14 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	}
 	gate.open()
 	out.end(err)
+}
+
+// checkBulkHeaders returns the idempotency key of a bulk write, or why its headers are wrong.
+func checkBulkHeaders(r *http.Request) (key string, err error) {
+	if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != mediaNDJSON {
+		return "", api.Errorf(api.CodeInvalid, "the body must be %s: one JSON object per line", mediaNDJSON)
+	}
+	return requestKey(r)
 }
 
 // sendAll streams results. If sending fails, it calls stop to abort reading the body.
