@@ -218,7 +218,7 @@ func loseService(t *testing.T, settings map[string]string) *lostService {
 	s.receiver = &signedReceiver{t: t, ids: map[string]string{}, accepted: map[string]bool{}}
 	server := httptest.NewServer(s.receiver)
 	t.Cleanup(server.Close)
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	s.check(err)
 	s.check(os.WriteFile(s.keyFile, []byte(key.String()+"\n"), 0o600))
 	s.receiver.locked(func() {

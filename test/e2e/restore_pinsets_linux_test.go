@@ -32,7 +32,7 @@ func addNamed(t *testing.T, p *testPeer, text string) api.Cid {
 func TestRestoredPinsetWaitsOnStandby(t *testing.T) {
 	t.Parallel()
 	origin, target, keyFile := newCluster(t, 1, collaborating()), t.TempDir(), filepath.Join(t.TempDir(), "key")
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	if err == nil {
 		err = os.WriteFile(keyFile, []byte(key.String()), 0o600)
 	}

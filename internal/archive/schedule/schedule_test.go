@@ -294,7 +294,7 @@ func TestNewRecipientStartsABackup(t *testing.T) {
 		req := hourly()
 		w.set(req)
 		w.until(5, "", "backup at 0")
-		identity, err := age.GenerateX25519Identity()
+		identity, err := age.GenerateHybridIdentity()
 		if err != nil {
 			t.Fatal(err)
 		}

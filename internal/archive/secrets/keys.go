@@ -38,9 +38,11 @@ func parseRecipient(key string) (age.Recipient, error) {
 			"give its public key, which 'age-keygen -y FILE' or 'ssh-keygen -y -f FILE' prints")
 	}
 	if !strings.Contains(key, "\n") {
+		//lint:ignore SA1019 stored schedules and scripts have SSH keys
 		if recipient, err := agessh.ParseRecipient(key); err == nil {
 			return recipient, nil
 		}
+		//lint:ignore SA1019 stored schedules and scripts have X25519 keys
 		if recipients, err := age.ParseRecipients(strings.NewReader(key)); err == nil {
 			return recipients[0], nil
 		}

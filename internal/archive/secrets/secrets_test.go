@@ -68,6 +68,7 @@ func sshKeys() (public, private string, key ed25519.PrivateKey) {
 }
 
 func TestEveryRecipientOpensTheSecrets(t *testing.T) {
+	//lint:ignore SA1019 users have such keys, and only they combine with SSH keys
 	key := must(age.GenerateX25519Identity())
 	sshPublic, sshPrivate, _ := sshKeys()
 	var sealed bytes.Buffer
@@ -84,7 +85,7 @@ func TestEveryRecipientOpensTheSecrets(t *testing.T) {
 	if n := Count(testPinset{}); n != 2 {
 		t.Errorf("counted %d secrets", n)
 	}
-	if _, err := Open(bytes.NewReader(sealed.Bytes()), []age.Identity{must(age.GenerateX25519Identity())}); api.CodeOf(err) != api.CodeForbidden {
+	if _, err := Open(bytes.NewReader(sealed.Bytes()), []age.Identity{must(age.GenerateHybridIdentity())}); api.CodeOf(err) != api.CodeForbidden {
 		t.Errorf("another key: %v", err)
 	}
 	if _, err := Open(bytes.NewReader(sealed.Bytes()[:sealed.Len()-1]), []age.Identity{key}); api.CodeOf(err) != api.CodeInvalid {
@@ -99,7 +100,7 @@ func TestEveryRecipientOpensTheSecrets(t *testing.T) {
 func TestOpenChecksTheContents(t *testing.T) {
 	const valid = `{"version":1,"records":[{"kind":"name","namespace":"a","name":"b","value":"{}","secret":"AP8="}],
 		"webhooks":[{"id":"0123456789abcdef","namespace":"a","url":"https://app.example","types":["pin.pinned"],"secret":"s"}]}`
-	key := must(age.GenerateX25519Identity())
+	key := must(age.GenerateHybridIdentity())
 	for _, test := range []struct{ old, new, problem string }{
 		{"", "", "<nil>"}, {`:1,`, `:2,`, "upgrade"}, {`"version":1,`, ``, "version"}, {"https", "file", "http or https"},
 		{`"s"`, `""`, "needs a secret"}, {`"kind":"name"`, `"kind":"backup_schedule"`, "not a record that a backup has"},
@@ -116,6 +117,7 @@ func TestOpenChecksTheContents(t *testing.T) {
 }
 
 func TestWrongKeysAreExplainedAndNotQuoted(t *testing.T) {
+	//lint:ignore SA1019 users have such keys, and only they combine with SSH keys
 	key := must(age.GenerateX25519Identity())
 	sshPublic, sshPrivate, sshKey := sshKeys()
 	check := func(text, want string, err error) {

@@ -30,7 +30,7 @@ import (
 // backedUp is a snapshot of a cluster with the customers a and b, whose name and webhook belong to a.
 type backedUp struct {
 	dir      string
-	key      *age.X25519Identity
+	key      *age.HybridIdentity
 	snapshot api.BackupSnapshot
 	a        tenant
 	name     api.OwnedName
@@ -39,7 +39,7 @@ type backedUp struct {
 
 func backUp(t *testing.T) *backedUp {
 	p, ctx := startPeersWith(t, 1, freeShift(t, 1), allowLoopback)[0], t.Context()
-	b := &backedUp{dir: t.TempDir(), key: must(age.GenerateX25519Identity())(t), cids: map[string]api.Cid{}}
+	b := &backedUp{dir: t.TempDir(), key: must(age.GenerateHybridIdentity())(t), cids: map[string]api.Cid{}}
 	b.a = newTenant(t, p, "a", api.NamespaceChange{})
 	other, admin := newTenant(t, p, "b", api.NamespaceChange{}), connectAs(t, p, api.Token{})
 	for text, owners := range map[string][]tenant{"only in default": {admin}, "only in a, in several blocks": {b.a}, "only in b": {other}, "shared": {b.a, other}} {
@@ -143,7 +143,7 @@ func (b *backedUp) testCluster(t *testing.T) {
 	keys := []age.Identity{b.key}
 	for want, options := range map[string]restore.Options{
 		"--skip-secrets":   {RestoreTokens: true},
-		"another key":      {RestoreTokens: true, Identities: []age.Identity{must(age.GenerateX25519Identity())(t)}},
+		"another key":      {RestoreTokens: true, Identities: []age.Identity{must(age.GenerateHybridIdentity())(t)}},
 		"--restore-tokens": {Identities: keys},
 		"has no pin of":    {Cids: []api.Cid{b.cids["shared"], admin.store("other")}},
 		"<nil>":            {RestoreTokens: true, Identities: keys, DryRun: true},

@@ -23,7 +23,7 @@ type saved struct {
 	exports   map[string]savedState
 	snapshots map[string]savedState
 	target    target.Target
-	key       *age.X25519Identity
+	key       *age.HybridIdentity
 	trees     []api.Cid // the MFS trees that have come back as pins
 }
 
@@ -39,7 +39,7 @@ type savedState struct {
 
 func newSaved() saved {
 	return saved{exports: map[string]savedState{}, snapshots: map[string]savedState{}, target: target.Directory(vfs.NewMem(), "/backup"),
-		key: must(age.GenerateX25519Identity())}
+		key: must(age.GenerateHybridIdentity())}
 }
 
 // savingKinds are the steps that save the cluster's state, and put an old one into the live cluster.
