@@ -55,7 +55,9 @@ func importable(t *testing.T, dir string) map[string]*types.Package {
 	}
 	// NeedTypes would compile the packages, or with NeedDeps check the dependencies again for each release.
 	const mode = packages.NeedName | packages.NeedFiles | packages.NeedImports | packages.NeedDeps
-	loaded, err := packages.Load(&packages.Config{Context: t.Context(), Dir: dir, Mode: mode, Env: append(os.Environ(), "CGO_ENABLED=0")}, "./...")
+	flags := []string{"-tags=untested_go_version"} // see .ci/build-releases
+	loaded, err := packages.Load(&packages.Config{Context: t.Context(), Dir: dir, Mode: mode, BuildFlags: flags,
+		Env: append(os.Environ(), "CGO_ENABLED=0")}, "./...")
 	if err != nil {
 		t.Fatal(err)
 	}
