@@ -144,8 +144,6 @@ func (d *Daemon) blockSources() blocktransfer.Peers {
 		Stripes:    d.readStripes,
 		Uncoded:    d.isUncoded,
 		LostShards: d.lostShards,
-		Zone:       blocktransfer.ZoneOf(d.opts.Config.Tags, d.opts.Config.SpreadBy),
-		View:       d.monitor.View,
 	}
 }
 

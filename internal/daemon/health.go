@@ -11,9 +11,11 @@ func (d *Daemon) connectHealth() {
 	d.health.Members = d.log.Members
 	d.health.Peers.UsePings(d.unresponsive)
 	d.health.Peers.UseProbe(d.probe)
+	d.health.Peers.UseTags(d.opts.Config.Tags, d.opts.Config.SpreadBy)
 	if d.addresses != nil {
 		d.health.Links = d.addresses.Loss
 		d.health.Peers.UseConnections(d.addresses.ConnectedAt)
+		d.health.Peers.UseRoundTrips(d.addresses.RoundTrip)
 		d.health.Relayed = d.addresses.Relayed
 	} else if d.seams.Loss != nil {
 		d.health.Links = d.seams.Loss
@@ -25,6 +27,7 @@ func (d *Daemon) disconnectHealth() {
 	d.health.Peers.UsePings(nil)
 	d.health.Peers.UseProbe(nil)
 	d.health.Peers.UseConnections(nil)
+	d.health.Peers.UseRoundTrips(nil)
 }
 
 // probe returns an error if a destination of an add is sick or does not respond.

@@ -82,7 +82,6 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 			return sources().FromNode(ctx, node, wanted)
 		},
 		Cluster:            d.nodeCluster(sources),
-		Nearby:             func() []peer.ID { return sources().NearbyNodes() },
 		Elsewhere:          func() contract.Reading { return readSessions(sources())() },
 		Relay:              d.shardIndex,
 		Sharded:            d.isShardedRoot,

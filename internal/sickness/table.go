@@ -42,8 +42,8 @@ var (
 )
 
 // Table says which members this peer's requests should avoid, from the leader's verdicts, this peer's pings and its
-// recent failures. A member is named by its own ID or by its IPFS node's. The zero value is ready to use, and safe
-// for concurrent use.
+// recent failures, and in which order to ask the others for blocks. A member is named by its own ID or by its IPFS node's.
+// The zero value is ready to use, and safe for concurrent use.
 type Table struct {
 	mu           sync.Mutex
 	unresponsive func(peer.ID) bool
@@ -52,6 +52,7 @@ type Table struct {
 	members      map[peer.ID]peer.ID // by IPFS node
 	sick         map[peer.ID]*api.Sickness
 	failures     map[route]time.Time
+	location     location
 }
 
 type route struct {
@@ -77,17 +78,19 @@ func (t *Table) UseConnections(connectedAt func(peer.ID) time.Time) {
 // callTimeout is how long before its failure a call began.
 const callTimeout = 5 * time.Second
 
-// Update replaces the verdicts with those in the leader's view.
+// Update replaces the verdicts and tags with those in the leader's view.
 func (t *Table) Update(views iter.Seq[*api.PeerView]) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.sick == nil {
-		t.sick, t.members = map[peer.ID]*api.Sickness{}, map[peer.ID]peer.ID{}
+		t.sick, t.members, t.location.shared = map[peer.ID]*api.Sickness{}, map[peer.ID]peer.ID{}, map[peer.ID]int{}
 	}
 	clear(t.sick)
 	clear(t.members)
+	clear(t.location.shared)
 	for view := range views {
 		t.sick[view.Report.Peer], t.members[view.Report.IPFS] = view.Sick, view.Report.Peer
+		t.location.shared[view.Report.Peer] = t.location.sharedLevels(view.Report.Tags)
 	}
 	maps.DeleteFunc(t.failures, func(r route, at time.Time) bool { return time.Since(at) >= r.channel.Cooldown() })
 }

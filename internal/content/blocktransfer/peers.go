@@ -36,13 +36,10 @@ type Peers struct {
 	Uncoded func(cid.Cid) bool
 	// LostShards, if set, lists unavailable shards that may have a block below root.
 	LostShards func(c, root cid.Cid) string
-	// Health, if set, says which peers to ask last.
+	// Health, if set, says in which order to ask the peers.
 	Health *sickness.Table
 	// Root, if defined, is the root of what sessions read. Otherwise their first block is.
 	Root cid.Cid
-	// Zone is this peer's zone. Unless it is the zero value, View must return the members' reports.
-	Zone Zone
-	View func() []api.PeerView
 }
 
 // FromNode fetches blocks from the cluster peer that runs the given IPFS node, and yields those of

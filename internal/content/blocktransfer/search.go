@@ -1,9 +1,9 @@
 package blocktransfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -19,34 +19,32 @@ import (
 // groupTimeout is how long a search waits for a group of peers before it also asks the next.
 const groupTimeout = 500 * time.Millisecond
 
-// searchOrder divides the peers into the groups that a search asks in turn: one holder, the other
-// holders, and the peers that are not holders, each time those nearby first. A peer in tried, which
-// has just failed to supply the block, comes last. Avoided peers follow the others of their kind.
+// searchOrder divides the peers into the groups that a search asks in turn: the best holder, the other holders
+// as the table orders them, the nearest peers that are not holders, and the rest. A peer in tried, which has just
+// failed to supply the block, is among the rest. Avoided peers follow the others of their kind.
 func (p Peers) searchOrder(up, holders []peer.ID, tried peer.ID) [][]peer.ID {
-	nearby := p.nearby(func(r *api.PeerReport) peer.ID { return r.Peer })
-	var nearHolders, farHolders, avoidedHolders, near, rest, avoided []peer.ID
-	for _, i := range rand.Perm(len(up)) {
-		id := up[i]
-		switch holds, isNear, avoid := slices.Contains(holders, id), slices.Contains(nearby, id), p.avoids(id); {
-		case avoid && holds && id != tried:
-			avoidedHolders = append(avoidedHolders, id)
-		case avoid:
+	var holding, others, rest, avoided []peer.ID
+	for _, id := range up {
+		switch {
+		case id != tried && slices.Contains(holders, id):
+			holding = append(holding, id)
+		case p.avoids(id):
 			avoided = append(avoided, id)
-		case id == tried, !holds && !isNear:
+		case id == tried:
 			rest = append(rest, id)
-		case !holds:
-			near = append(near, id)
-		case isNear:
-			nearHolders = append(nearHolders, id)
 		default:
-			farHolders = append(farHolders, id)
+			others = append(others, id)
 		}
 	}
-	if len(nearHolders) == 0 {
-		nearHolders, farHolders = farHolders, nil
+	table := cmp.Or(p.Health, new(sickness.Table))
+	groups := table.Order(holding)
+	if len(groups) > 0 && !p.avoids(groups[0][0]) {
+		groups = slices.Replace(groups, 0, 1, groups[0][:1], groups[0][1:])
 	}
-	one := min(1, len(nearHolders))
-	groups := [][]peer.ID{nearHolders[:one], nearHolders[one:], farHolders, avoidedHolders, near, rest, avoided}
+	if ordered := table.Order(others); len(ordered) > 1 {
+		groups, others = append(groups, ordered[0]), slices.Concat(ordered[1:]...)
+	}
+	groups = append(groups, append(others, rest...), avoided)
 	return slices.DeleteFunc(groups, func(group []peer.ID) bool { return len(group) == 0 })
 }
 

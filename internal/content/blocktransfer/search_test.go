@@ -13,18 +13,19 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 // zoned returns a client in whose zone are the peers named near…, and for which root is allocated to holders.
 func zoned(w *fakePeers, root blocks.Block, holders ...peer.ID) Peers {
 	p := w.client()
-	p.Zone = ZoneOf(map[string]string{"zone": "near"}, nil)
-	p.View = func() (views []api.PeerView) {
+	p.Health = new(sickness.Table)
+	p.Health.UseTags(map[string]string{"zone": "near"}, nil)
+	p.Health.Update(func(yield func(*api.PeerView) bool) {
 		for id := range w.has {
-			views = append(views, api.PeerView{Report: api.PeerReport{Peer: id, Tags: map[string]string{"zone": string(id[:4])}}})
+			yield(&api.PeerView{Report: api.PeerReport{Peer: id, Tags: map[string]string{"zone": string(id[:4])}}})
 		}
-		return views
-	}
+	})
 	p.Holders = func(c api.Cid) []peer.ID {
 		if c.Equals(root.Cid()) {
 			return holders

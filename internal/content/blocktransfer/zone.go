@@ -1,11 +1,5 @@
 package blocktransfer
 
-import (
-	"github.com/libp2p/go-libp2p/core/peer"
-
-	"github.com/holdfast-ipfs/holdfast/api"
-)
-
 // Zone is the tag and the value that nearby peers share. The zero value contains no peer.
 type Zone struct{ Tag, Value string }
 
@@ -18,22 +12,4 @@ func ZoneOf(tags map[string]string, spreadBy []string) Zone {
 		}
 	}
 	return Zone{}
-}
-
-// NearbyNodes returns the IPFS nodes of the peers in this peer's zone.
-func (p Peers) NearbyNodes() []peer.ID {
-	return p.nearby(func(r *api.PeerReport) peer.ID { return r.IPFS })
-}
-
-func (p Peers) nearby(id func(*api.PeerReport) peer.ID) (out []peer.ID) {
-	if p.Zone == (Zone{}) {
-		return nil
-	}
-	views := p.View()
-	for i := range views {
-		if report := &views[i].Report; report.Tags[p.Zone.Tag] == p.Zone.Value {
-			out = append(out, id(report))
-		}
-	}
-	return out
 }

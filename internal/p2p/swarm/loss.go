@@ -3,6 +3,7 @@ package swarm
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -27,6 +28,7 @@ const (
 type tcpCounts struct {
 	sent, resent, needless uint32
 	bytes                  uint64
+	roundTrip              time.Duration // the shortest of the last minutes, or 0
 }
 
 type socket struct {
@@ -41,6 +43,8 @@ type lossMeter struct {
 	sockets  map[*secureConn]*socket
 	windows  map[peer.ID]*sickness.LossWindow
 	reported []api.LinkLoss
+	// roundTrips outlast the connections, most of which are opened on demand.
+	roundTrips map[peer.ID]time.Duration
 }
 
 // track measures a connection until forget. It ignores one that has no socket of its own, such as a relayed one.
@@ -56,7 +60,7 @@ func (m *lossMeter) track(c *secureConn, bare net.Conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.sockets == nil {
-		m.sockets = map[*secureConn]*socket{}
+		m.sockets, m.roundTrips = map[*secureConn]*socket{}, map[peer.ID]time.Duration{}
 	}
 	m.sockets[c] = &socket{raw: raw}
 }
@@ -76,7 +80,10 @@ func (m *lossMeter) read() map[peer.ID]sickness.Round {
 			delete(m.sockets, c)
 			continue
 		}
-		r := rounds[c.other]
+		r, seen := rounds[c.other]
+		if !seen || now.roundTrip < m.roundTrips[c.other] {
+			m.roundTrips[c.other] = now.roundTrip
+		}
 		r.Sent += int(now.sent - s.last.sent)
 		r.Resent += int(now.resent - s.last.resent)
 		r.Needless += int(now.needless - s.last.needless)
@@ -91,6 +98,7 @@ func (m *lossMeter) sample(members []peer.ID, suspected bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	rounds, before := m.read(), m.windows
+	maps.DeleteFunc(m.roundTrips, func(id peer.ID, _ time.Duration) bool { return !slices.Contains(members, id) })
 	m.windows, m.reported = make(map[peer.ID]*sickness.LossWindow, len(rounds)), nil
 	for _, id := range members {
 		round, connected := rounds[id]
@@ -119,6 +127,15 @@ func (b *AddressBook) Loss() []api.LinkLoss {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.reported
+}
+
+// RoundTrip returns the shortest round trip that the kernel has lately seen on a direct connection to a member, or 0.
+// Queues and busy processors do not lengthen it.
+func (b *AddressBook) RoundTrip(id peer.ID) time.Duration {
+	m := &b.signs.loss
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.roundTrips[id]
 }
 
 // measureLoss ends a round of measurements, and sends the pings for the next one in goroutines of pings.

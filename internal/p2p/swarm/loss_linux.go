@@ -2,7 +2,9 @@ package swarm
 
 import (
 	"errors"
+	"math"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -14,6 +16,10 @@ func readTCP(raw syscall.RawConn) (tcpCounts, error) {
 	if err = errors.Join(err, failure); err != nil {
 		return tcpCounts{}, err
 	}
+	var roundTrip time.Duration
+	if info.Min_rtt != math.MaxUint32 {
+		roundTrip = time.Duration(info.Min_rtt) * time.Microsecond
+	}
 	return tcpCounts{sent: info.Data_segs_out, resent: info.Total_retrans, needless: info.Dsack_dups,
-		bytes: info.Bytes_acked + info.Bytes_received}, nil
+		bytes: info.Bytes_acked + info.Bytes_received, roundTrip: roundTrip}, nil
 }

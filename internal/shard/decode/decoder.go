@@ -46,7 +46,7 @@ type Deps struct {
 	Peers      func() Peers
 	// Name returns how errors refer to a peer.
 	Name func(peer.ID) string
-	// Health says which peers not to wait for, and is told of those that keep a read waiting.
+	// Health orders the peers, and is told of those that keep a read waiting.
 	Health *sickness.Table
 }
 
@@ -70,6 +70,16 @@ func New(deps Deps) *Decoder {
 
 func (d *Decoder) avoids(id peer.ID) bool {
 	return id != d.deps.Self && d.deps.Health.Avoids(id, sickness.Blocks)
+}
+
+// order is Table.Order, with this peer before all others.
+func (d *Decoder) order(ids []peer.ID) [][]peer.ID {
+	others := slices.DeleteFunc(slices.Clone(ids), func(id peer.ID) bool { return id == d.deps.Self })
+	groups := d.deps.Health.Order(others)
+	if len(others) < len(ids) {
+		groups = slices.Insert(groups, 0, []peer.ID{d.deps.Self})
+	}
+	return groups
 }
 
 func (d *Decoder) holders(shard api.Cid) []peer.ID {

@@ -113,7 +113,9 @@ func (t *transfer) optionsAt(offset int64, except int) []option {
 		}
 		options = append(options, o)
 	}
-	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.cost, b.cost) })
+	slices.SortStableFunc(options, func(a, b option) int {
+		return cmp.Or(cmp.Compare(a.cost, b.cost), cmp.Compare(t.rank[a.position], t.rank[b.position]))
+	})
 	return options
 }
 

@@ -100,7 +100,7 @@ func (s *Stripe) has(c cid.Cid) bool {
 // holdersAge is how long reads of single blocks share one lookup of the holders.
 const holdersAge = 100 * time.Millisecond
 
-// liveHolders returns, by position, the holders that are not known to be down. The caller must not modify them.
+// liveHolders returns, by position, the holders that are not known to be down, the best first. The caller must not modify them.
 func (s *Stripe) liveHolders(maxAge time.Duration) [][]peer.ID {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,7 +111,8 @@ func (s *Stripe) liveHolders(maxAge time.Duration) [][]peer.ID {
 	up := append(d.deps.Peers().Available(), d.deps.Self)
 	s.holders, s.lookedUp = nil, time.Now()
 	for _, shard := range s.of.Shards {
-		s.holders = append(s.holders, slices.DeleteFunc(d.holders(shard), func(id peer.ID) bool { return !slices.Contains(up, id) }))
+		live := slices.DeleteFunc(d.holders(shard), func(id peer.ID) bool { return !slices.Contains(up, id) })
+		s.holders = append(s.holders, slices.Concat(d.order(live)...))
 	}
 	return s.holders
 }

@@ -55,6 +55,7 @@ type transfer struct {
 	sources  [][]peer.ID // by position
 	strays   [][]peer.ID // by position: peers that have some blocks without being holders
 	slow     []bool      // by position
+	rank     []int       // by position: of equally available shards, the lower is read
 	arrivals map[blockKey]*arrival
 	previous map[blockKey]*arrival // of the last window, whose blocks may reach into this one
 	requests sync.WaitGroup
@@ -65,7 +66,7 @@ type transfer struct {
 func (s *Stripe) newTransfer(interactive bool) *transfer {
 	width := len(s.shards)
 	return &transfer{Stripe: s, interactive: interactive,
-		sources: make([][]peer.ID, width), strays: make([][]peer.ID, width), slow: make([]bool, width)}
+		sources: make([][]peer.ID, width), strays: make([][]peer.ID, width), slow: make([]bool, width), rank: make([]int, width)}
 }
 
 // beginWindow returns the context for the requests of a window, and a function that ends them.
@@ -78,6 +79,7 @@ func (t *transfer) beginWindow(ctx context.Context) (context.Context, func()) {
 		t.sources[position] = slices.Concat(t.strays[position], holders)
 	}
 	t.noteSlow()
+	t.rankShards()
 	t.previous, t.arrivals = t.arrivals, map[blockKey]*arrival{}
 	ctx, cancel := context.WithCancel(ctx)
 	return ctx, func() {
@@ -90,6 +92,18 @@ func (t *transfer) beginWindow(ctx context.Context) (context.Context, func()) {
 func (t *transfer) noteSlow() {
 	for position, sources := range t.sources {
 		t.slow[position] = slices.ContainsFunc(sources, t.decoder.avoids)
+	}
+}
+
+// rankShards prefers the shards of nearer peers. A read prefers data shards wherever they are, because it is
+// likely to need their blocks anyway.
+func (t *transfer) rankShards() {
+	groups := t.decoder.order(slices.Concat(t.sources...))
+	for position, sources := range t.sources {
+		t.rank[position] = 0
+		if len(sources) > 0 && (!t.interactive || position >= t.data) {
+			t.rank[position] = slices.IndexFunc(groups, func(group []peer.ID) bool { return slices.Contains(group, sources[0]) })
+		}
 	}
 }
 

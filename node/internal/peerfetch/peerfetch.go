@@ -25,7 +25,7 @@ const (
 	// requestsPerSource limits a Source's concurrent requests. Two let one response travel while the
 	// next is read from disk.
 	requestsPerSource = 2
-	// maxHolders is how many of a pin's holders, chosen at random, one Source tries.
+	// maxHolders is how many of a pin's holders one Source tries.
 	maxHolders = 3
 	// requestsPerMember limits concurrent requests to one member from all sources. A further request
 	// waits up to slotTimeout and then skips the member.
@@ -51,7 +51,6 @@ const (
 // concurrent use.
 type Members struct {
 	request RequestFunc
-	nearby  func() []peer.ID
 	health  *sickness.Table
 
 	mu    sync.Mutex
@@ -75,16 +74,15 @@ type link struct {
 
 // NewMembers returns a Members whose sources fetch blocks by calling request. If request is nil it
 // returns nil, which is valid and has no sources. nearby, which may be nil, returns the nodes to prefer.
-// health, which may be nil, has those to avoid.
+// health, which may be nil, orders the members.
 func NewMembers(request RequestFunc, nearby func() []peer.ID, health *sickness.Table) *Members {
 	if request == nil {
 		return nil
 	}
-	if nearby == nil {
-		nearby = func() []peer.ID { return nil }
+	if health = cmp.Or(health, new(sickness.Table)); nearby != nil {
+		health.UseNearby(nearby)
 	}
-	return &Members{request: request, nearby: nearby, health: cmp.Or(health, new(sickness.Table)),
-		slow: map[peer.ID]time.Time{}, links: map[peer.ID]*link{}}
+	return &Members{request: request, health: health, slow: map[peer.ID]time.Time{}, links: map[peer.ID]*link{}}
 }
 
 // Source returns a Source for the blocks of one pin or batch, or nil if no member is usable. all
@@ -92,41 +90,39 @@ func NewMembers(request RequestFunc, nearby func() []peer.ID, health *sickness.T
 // receiver, which may be "", and the last other member to supply a block, or else a random one. That
 // finds content that was added on one member and allocated to others.
 //
-// If only some holders are nearby, the source prefers those, and keeps to them when they are slow:
-// bitswap would fetch from the others as well.
+// The source prefers the nearer ones, and keeps to them when they are slow: bitswap would fetch from
+// the farthest as well.
 //
 // Slow members are included with allowSlow. Use that when bitswap has stalled.
 func (m *Members) Source(receiver peer.ID, holders, all []peer.ID, allowSlow bool) *Source {
 	if m == nil {
 		return nil
 	}
-	preferred := m.preferred(holders, all)
+	all = slices.DeleteFunc(slices.Clone(all), m.avoids)
+	known := slices.DeleteFunc(slices.Clone(all), func(id peer.ID) bool { return id != receiver && !slices.Contains(holders, id) })
+	groups := m.health.Order(known)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s := &Source{members: m, allowSlow: allowSlow, slots: make(chan struct{}, requestsPerSource)}
-	for _, id := range preferred {
-		if len(s.candidates) < maxHolders && !m.avoids(id) {
-			s.candidates = append(s.candidates, &candidate{node: id, holder: true, preferred: true})
+	usable := func(id peer.ID) bool { return allowSlow || !time.Now().Before(m.slow[id]) }
+	s, places := &Source{members: m, allowSlow: allowSlow, slots: make(chan struct{}, requestsPerSource)}, maxHolders
+	for i, group := range groups {
+		for _, id := range group {
+			c := &candidate{node: id, holder: slices.Contains(holders, id), lead: len(groups) - 1 - i}
+			if c.lead == 0 && !usable(id) || id != receiver && places == 0 {
+				continue
+			}
+			if s.candidates = append(s.candidates, c); c.holder && places > 0 {
+				places--
+			}
 		}
 	}
-	var others []peer.ID
-	for _, i := range rand.Perm(len(all)) {
-		switch id := all[i]; {
-		case slices.Contains(preferred, id), m.avoids(id), !allowSlow && time.Now().Before(m.slow[id]):
-		case len(s.candidates) < maxHolders && slices.Contains(holders, id):
-			s.candidates = append(s.candidates, &candidate{node: id, holder: true})
-		default:
-			others = append(others, id)
-		}
+	others := slices.DeleteFunc(all, func(id peer.ID) bool { return !usable(id) || s.tries(id) })
+	if slices.Contains(others, m.last) {
+		s.candidates = append(s.candidates, &candidate{node: m.last})
+	} else if len(others) > 0 && (!s.tries(receiver) || slices.Contains(holders, receiver)) {
+		s.candidates = append(s.candidates, &candidate{node: others[rand.IntN(len(others))]})
 	}
-	likely := slices.DeleteFunc(slices.Compact([]peer.ID{receiver, m.last}), func(id peer.ID) bool { return !slices.Contains(others, id) })
-	if len(likely) == 0 {
-		likely = others[:min(1, len(others))]
-	}
-	for _, id := range likely {
-		s.candidates = append(s.candidates, &candidate{node: id})
-	}
-	if len(preferred) == 0 && slices.ContainsFunc(s.candidates, func(c *candidate) bool { return c.node == receiver }) {
+	if s.tries(receiver) {
 		for _, c := range s.candidates {
 			c.empty = c.node != receiver // the holders of a new pin have only just begun
 		}
@@ -137,19 +133,8 @@ func (m *Members) Source(receiver peer.ID, holders, all []peer.ID, allowSlow boo
 	return s
 }
 
-// preferred returns the nearby members among holders in random order, or nil if that is all of them.
-func (m *Members) preferred(holders, all []peer.ID) []peer.ID {
-	nearby := m.nearby()
-	if len(nearby) == 0 {
-		return nil
-	}
-	members := slices.DeleteFunc(slices.Clone(all), func(id peer.ID) bool { return !slices.Contains(holders, id) })
-	near := slices.DeleteFunc(slices.Clone(members), func(id peer.ID) bool { return !slices.Contains(nearby, id) })
-	if len(near) == len(members) {
-		return nil
-	}
-	rand.Shuffle(len(near), func(i, j int) { near[i], near[j] = near[j], near[i] })
-	return near
+func (s *Source) tries(node peer.ID) bool {
+	return slices.ContainsFunc(s.candidates, func(c *candidate) bool { return c.node == node })
 }
 
 func (m *Members) linkTo(id peer.ID) *link {
@@ -229,12 +214,12 @@ type Source struct {
 
 // candidate is a member that a source may use. It is guarded by Source.mu.
 type candidate struct {
-	node      peer.ID
-	holder    bool // it was chosen as a holder of the pin; never changes
-	preferred bool // it is nearby and other holders are not; never changes
-	busy      int  // requests in progress
-	empty     bool // its last request returned no blocks, or its first is expected to
-	excluded  bool // it failed or was too slow, so this source does not use it again
+	node     peer.ID
+	holder   bool // it was chosen as a holder of the pin; never changes
+	lead     int  // how many groups of the holders and the receiver are farther; never changes
+	busy     int  // requests in progress
+	empty    bool // its last request returned no blocks, or its first is expected to
+	excluded bool // it failed or was too slow, so this source does not use it again
 }
 
 // GetBlocks tries the members in turn for the blocks that are still missing. It closes the channel
@@ -262,13 +247,13 @@ func (s *Source) GetBlocks(ctx context.Context, wanted []cid.Cid) (<-chan blocks
 	return out, nil
 }
 
-// before reports whether c is tried before other: it had blocks, or else is preferred, or else is less busy.
+// before reports whether c is tried before other: it is nearer, or else had blocks, or else is less busy.
 func (c *candidate) before(other *candidate) bool {
 	switch {
+	case c.lead != other.lead:
+		return c.lead > other.lead
 	case c.empty != other.empty:
 		return other.empty
-	case c.preferred != other.preferred:
-		return c.preferred
 	}
 	return c.busy < other.busy
 }
@@ -343,7 +328,7 @@ func (s *Source) request(parent context.Context, l *candidate, at *link, wanted 
 			return received, false
 		}
 		waited = max(waited, time.Since(offered))
-		if !s.members.recordBlock(l.node, at, len(b.RawData())) && !s.allowSlow && !l.preferred {
+		if !s.members.recordBlock(l.node, at, len(b.RawData())) && !s.allowSlow && l.lead == 0 {
 			s.exclude(l.node)
 			return received, false
 		}

@@ -7,11 +7,10 @@ import (
 )
 
 // AsksFirst reports whether the root of a pin is requested from receiver, the member through which it
-// was pinned, before the holders. It is not if the receiver has failed, or is far while a holder is nearby.
+// was pinned, before the holders. It is not if the receiver has failed, or a holder is nearer.
 func (m *Members) AsksFirst(receiver peer.ID, holders []peer.ID) bool {
 	if receiver == "" || m.avoids(receiver) {
 		return false
 	}
-	nearby := m.nearby()
-	return slices.Contains(nearby, receiver) || !slices.ContainsFunc(holders, func(id peer.ID) bool { return slices.Contains(nearby, id) })
+	return slices.Contains(m.health.Order(append(slices.Clip(holders), receiver))[0], receiver)
 }
