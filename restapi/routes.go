@@ -178,7 +178,7 @@ func (s *server) listOperations() []entry {
 		formerly("/pinlist", pinset),
 		custom(s, ops.Allocation, s.getAllocation),
 		custom(s, ops.Statuses, s.statusAll, countBody{}),
-		custom(s, ops.Status, s.status),
+		s.askingEarly(custom(s, ops.Status, s.status)),
 		custom(s, ops.Explain, s.explain),
 		custom(s, ops.Changes, s.changes),
 	}

@@ -37,6 +37,23 @@ func (s *server) countStatuses(ctx context.Context, req api.StatusQuery, pinsetO
 	return n, nil
 }
 
+// askingEarly makes the route of ops.Status call the holders before it waits for the leader.
+func (s *server) askingEarly(o entry) entry {
+	if s.config.EarlyStatus == nil {
+		return o
+	}
+	serve := o.serve
+	o.serve = func(w http.ResponseWriter, r *http.Request, q *query) {
+		if req, err := ops.Status.Parse(s.source(r, q)); err == nil && q.err == nil && !req.Local {
+			ctx, cancel := s.config.EarlyStatus.Begin(r.Context(), req.Cid)
+			defer cancel()
+			r = r.WithContext(ctx)
+		}
+		serve(w, r, q)
+	}
+	return o
+}
+
 func (s *server) status(w http.ResponseWriter, r *http.Request, req ops.StatusRequest) {
 	get := s.service.Status
 	if req.OmitRemote {

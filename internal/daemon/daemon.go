@@ -43,6 +43,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/mfstrees"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/capacity"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/confirm"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/earlystatus"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/gc"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
@@ -114,6 +115,7 @@ type Daemon struct {
 	cluster       *cluster.Cluster
 	node          Node
 	remote        *rpc.Client
+	earlyStatus   *earlystatus.Asker
 	receivers     blocktransfer.Receivers
 	decoder       *decode.Decoder
 	shardIndex    *index.Index

@@ -217,6 +217,7 @@ func (d *Daemon) openHandlers() {
 		Publications: d.publisher(),
 		Operations:   d.endpoints,
 		PermitProof:  d.permitProof,
+		EarlyStatus:  d.earlyStatus,
 
 		Tenancy:  service,
 		Events:   tenancy.NewEvents(service, d.events),
@@ -234,14 +235,8 @@ func (d *Daemon) openHandlers() {
 		Stopping: d.rest.Stopping(),
 		Spools:   d.spools,
 		Metrics:  d.metrics.Handler(),
-		Observer: observing.New(observing.Deps{
-			Self:      d.ID(),
-			Cluster:   d.cluster,
-			Reports:   d.monitor,
-			Nodes:     d,
-			Bandwidth: d.traffic.ByProtocol,
-			Wall:      d.seams.Wall,
-		}),
+		Observer: d.observer(),
+
 		AlertHistory: d.alerts.Records,
 		CheckClock:   d.cluster.CheckClock,
 	})
@@ -263,6 +258,10 @@ func (d *Daemon) openHandlers() {
 	d.setTraced(d.pinsvc, "pinsvc", pinsvc.New(service, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: d.updates, Claims: service}))
 	d.gateway.SetHandler(d.httpTraffic.Count(d.served.counter.Gateway(d.siteGateway())))
 	d.setTraced(d.rest, "restapi", rest) // last, so that a script which waits for it finds the other APIs open
+}
+
+func (d *Daemon) observer() restapi.Observer {
+	return observing.New(observing.Deps{Self: d.ID(), Cluster: d.cluster, Reports: d.monitor, Nodes: d, Bandwidth: d.traffic.ByProtocol, Wall: d.seams.Wall})
 }
 
 // protectPuts keeps the blocks that the node's RPC API stores until release is called. Only the embedded node

@@ -321,7 +321,7 @@ func (d *Daemon) openCluster() (err error) {
 		Peers:         monitorWithDefaults{d.monitor, d.settings},
 		Tracker:       indexedTracker{d.tracker, d.shardIndex, d.ReadMembers},
 		Node:          d.node,
-		Remote:        watchedRemote{d.remote, d.health.Peers},
+		Remote:        d.openStatusRemote(),
 		Health:        d.health.Peers,
 		Unresponsive:  d.unresponsive,
 		Reads:         reads,

@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/earlystatus"
 	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
@@ -16,12 +17,29 @@ import (
 type watchedRemote struct {
 	*rpc.Client
 	health *sickness.Table
+	early  *earlystatus.Asker
+}
+
+// openStatusRemote returns the cluster's client, and sets earlyStatus.
+func (d *Daemon) openStatusRemote() watchedRemote {
+	members := func() (ids []peer.ID) {
+		for _, member := range d.log.Members() {
+			ids = append(ids, member.ID)
+		}
+		return ids
+	}
+	answers := func(id peer.ID) bool {
+		view, known := d.monitor.Lookup(id)
+		return known && view.State != api.PeerDown && !d.unresponsive(id) && d.health.Peers.Err(id) == nil
+	}
+	d.earlyStatus = earlystatus.New(earlystatus.Deps{Self: d.ID(), Pinset: d.state, Remote: d.remote, Members: members, Answers: answers})
+	return watchedRemote{d.remote, d.health.Peers, d.earlyStatus}
 }
 
 func (r watchedRemote) Status(ctx context.Context, to peer.ID, in api.Cid) (api.PinInfo, error) {
 	ctx, stop := r.health.Watch(ctx, to)
 	defer stop()
-	info, err := r.Client.Status(ctx, to, in)
+	info, err := r.early.Status(ctx, to, in)
 	return info, watchError(ctx, err)
 }
 
@@ -32,7 +50,7 @@ func (r watchedRemote) StatusAll(ctx context.Context, to peer.ID, in api.StatusQ
 	return func(yield func(api.PinInfo, error) bool) {
 		ctx, stop := r.health.Watch(ctx, to)
 		defer stop()
-		r.Client.StatusAll(ctx, to, in)(func(info api.PinInfo, err error) bool { return yield(info, watchError(ctx, err)) })
+		r.early.StatusAll(ctx, to, in)(func(info api.PinInfo, err error) bool { return yield(info, watchError(ctx, err)) })
 	}
 }
 

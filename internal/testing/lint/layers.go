@@ -119,7 +119,7 @@ var layers = []layer{
 	{pkg: "internal/shard/build", may: []string{"internal/shard/decode", "internal/content/dag", "internal/storage/scratch", "internal/trackerseam",
 		"node/contract"}, why: whyFeature},
 
-	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/parse/reported", "internal/spool"}, why: whyHandler},
+	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/parse/reported", "internal/replica/earlystatus", "internal/spool"}, why: whyHandler},
 	{pkg: "ipfsproxy", may: []string{"internal/content/dag", "internal/http/httpx", "internal/spool", "internal/content/kuborpc", "internal/replica/replace", "internal/replica/writeack"}, why: whyHandler},
 	{pkg: "rpc", may: []string{"internal/content/reuse", "internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
 	{pkg: "client", may: []string{"internal/content/filetree", "internal/http/httpx/route", "internal/replica/pinwait"}, why: "programs that import it should get few dependencies"},
@@ -166,6 +166,7 @@ var layers = []layer{
 	{pkg: "internal/replica/replace", may: with(storage, "internal/replica/watch"), why: whyFeature},
 	{pkg: "internal/replica/proof", may: []string{"internal/content/dag"}, why: "proofs are verified without a peer"},
 	{pkg: "internal/pinset/readindex", why: whyFeature},
+	{pkg: "internal/replica/earlystatus", why: whyFeature},
 	{pkg: "internal/observe/telemetry", why: whyFeature},
 	{pkg: "internal/traffic", may: with(storage, "state", "internal/http/auth", "internal/http/httpx", "internal/pinset/records"), why: whyFeature},
 	{pkg: "internal/http/tenancy", may: []string{"cluster", "state", "internal/traffic", "internal/http/auth", "internal/observe/eventfeed", "internal/observe/webhook", "internal/pinset/denyrules"}, why: "it only narrows the cluster to one namespace"},
