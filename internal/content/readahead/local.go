@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -17,6 +18,8 @@ const maxLocalBytes = 256 << 10
 // local is what a read has found in the local store. Most reads find everything there, so the blocks are
 // decoded only once another one is missing.
 type local struct {
+	whole atomic.Bool // see ReadsWhole
+
 	mu      sync.Mutex
 	parents []blocks.Block // oldest first
 	bytes   int
@@ -33,6 +36,13 @@ func WithLocal(ctx context.Context) context.Context {
 func localOf(ctx context.Context) *local {
 	l, _ := ctx.Value(localKey{}).(*local)
 	return l
+}
+
+// ReadsWhole tells the read in ctx, if any, that it goes through an entire tree, as for an archive.
+func ReadsWhole(ctx context.Context) {
+	if l := localOf(ctx); l != nil {
+		l.whole.Store(true)
+	}
 }
 
 // NoteLocal tells the read in ctx, if any, of a block that it has taken from the local store.
@@ -64,7 +74,7 @@ func (l *local) handTo(r *reader) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, b := range l.parents {
-		r.parents.add(b.Cid(), linksOf(b))
+		r.parents.add(parentOf(b, cid.Undef))
 	}
 	l.parents, l.bytes, l.reader = nil, 0, r
 }

@@ -20,30 +20,38 @@ const (
 type parent struct {
 	id        cid.Cid
 	links     []cid.Cid
-	wanted    int  // index after the last child that the reader asked for
-	requested int  // index after the last child that was requested ahead
-	largest   int  // size of the largest child so far, the estimate for the others
-	failed    bool // a request failed, so later ones probably would
+	above     cid.Cid // the parent of this block, if it is known
+	declared  int     // mean size of a child with its descendants, as the links state it
+	streak    int     // children that the reader has asked for in a row
+	wanted    int     // index after the last child that the reader asked for
+	requested int     // index after the last child that was requested ahead
+	largest   int     // size of the largest child so far, the estimate for the others
+	failed    bool    // a request failed, so later ones probably would
+
+	taken, takenBytes int // of the children that were yielded
 }
 
 // parents holds the most recently used first.
 type parents []*parent
 
-// linksOf returns the links of a dag-pb block. Other codecs are costly to decode and rarely make up
-// large content.
-func linksOf(b blocks.Block) []cid.Cid {
+// parentOf returns a dag-pb block with several links as a parent, or nil. Other codecs are costly to decode and
+// rarely make up large content.
+func parentOf(b blocks.Block, above cid.Cid) *parent {
 	if b.Cid().Type() != cid.DagProtobuf || dag.IsLeaf(b) {
 		return nil
 	}
-	links, _ := dag.Links(b) // the reader reports a malformed block
-	return links
+	links, size, _ := dag.Decode(b.Cid(), b.RawData()) // the reader reports a malformed block
+	if len(links) < 2 || len(links) > maxLinks {
+		return nil
+	}
+	return &parent{id: b.Cid(), above: above, links: links, declared: 1 + int(min(size/uint64(len(links)), windowBytes))}
 }
 
-func (p *parents) add(id cid.Cid, links []cid.Cid) {
-	if len(links) < 2 || len(links) > maxLinks || slices.ContainsFunc(*p, func(known *parent) bool { return known.id == id }) {
+func (p *parents) add(added *parent) {
+	if added == nil || p.find(added.id) != nil {
 		return
 	}
-	*p = slices.Insert(*p, 0, &parent{id: id, links: links})
+	*p = slices.Insert(*p, 0, added)
 	total := 0
 	for i, known := range *p {
 		if total += len(known.links); i == maxParents || total > maxLinks {
@@ -51,6 +59,23 @@ func (p *parents) add(id cid.Cid, links []cid.Cid) {
 			return
 		}
 	}
+}
+
+func (p parents) find(id cid.Cid) *parent {
+	if at := slices.IndexFunc(p, func(known *parent) bool { return known.id == id }); at >= 0 {
+		return p[at]
+	}
+	return nil
+}
+
+// finished counts the parents whose children the reader has all asked for. A short range may finish its file's root.
+func (p parents) finished() (count int) {
+	for _, known := range p {
+		if known.streak == len(known.links) {
+			count++
+		}
+	}
+	return count
 }
 
 // advance moves the position in the parent of the wanted blocks past them. It returns that parent, or nil.
@@ -66,7 +91,11 @@ func (p parents) advance(wanted []cid.Cid) *parent {
 	copy(p[1:], p[:at])
 	p[0] = of
 	for _, id := range wanted {
-		of.wanted = max(of.wanted, slices.Index(of.links, id)+1)
+		if index := slices.Index(of.links, id); index == of.wanted {
+			of.wanted, of.streak = index+1, of.streak+1
+		} else if index > of.wanted {
+			of.wanted, of.streak = index+1, 1
+		}
 	}
 	return of
 }

@@ -1,6 +1,7 @@
 package readahead
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"math"
@@ -17,7 +18,8 @@ import (
 )
 
 const (
-	// startAfter is how many blocks a read takes before it reads ahead. Paths and short ranges take fewer.
+	// startAfter is how many blocks a read takes before it reads ahead, but see farAfter. Paths and short
+	// ranges take fewer.
 	startAfter = 48
 	// period is how far a read looks ahead: as many blocks as arrived in about this time. A slow link or
 	// client therefore gets next to nothing, and the block that it waits for has the link to itself.
@@ -59,6 +61,7 @@ type reader struct {
 	ahead   map[cid.Cid]*slot // nil after close
 	held    int               // bytes reserved for ahead
 	taken   int               // blocks yielded
+	far     bool              // a request has waited farAfter for its first block
 
 	// The blocks and bytes that arrived in about one period before recentAt. Counting them when they are
 	// yielded would mistake a backlog for a fast link.
@@ -94,9 +97,11 @@ func (r *reader) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Bl
 		if len(rest) == 0 {
 			return
 		}
+		began, waited := time.Now(), time.Duration(0)
 		for b, err := range r.source(ctx, rest) {
 			if err == nil {
-				r.countArrival(b)
+				waited = cmp.Or(waited, time.Since(began))
+				r.countArrival(b, waited)
 				r.record(b, of)
 			}
 			if !yield(b, err) {
@@ -137,20 +142,27 @@ func (r *reader) take(ctx context.Context, id cid.Cid) blocks.Block {
 
 // record counts a block that is about to be yielded. of is its parent, or nil.
 func (r *reader) record(b blocks.Block, of *parent) {
-	links := linksOf(b)
+	var above cid.Cid
+	if of != nil {
+		above = of.id
+	}
+	asParent := parentOf(b, above)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.taken++
-	r.parents.add(b.Cid(), links)
-	if of != nil {
-		of.largest = max(of.largest, len(b.RawData()))
-		r.extend(of)
+	if r.parents.add(asParent); of == nil {
+		return
 	}
+	of.largest = max(of.largest, len(b.RawData()))
+	of.taken, of.takenBytes = of.taken+1, of.takenBytes+len(b.RawData())
+	r.extend(of)
 }
 
-func (r *reader) countArrival(b blocks.Block) {
+// countArrival takes how long the request has waited for its first block, if that is known.
+func (r *reader) countArrival(b blocks.Block, waited time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.far = r.far || waited >= farAfter
 	r.decay()
 	r.recentBlocks, r.recentBytes = r.recentBlocks+1, r.recentBytes+float64(len(b.RawData()))
 }
@@ -161,35 +173,18 @@ func (r *reader) decay() {
 	r.recentBlocks, r.recentBytes, r.recentAt = r.recentBlocks*left, r.recentBytes*left, now
 }
 
-// extend requests the children of a block, which may be nil, up to one window beyond the position.
-func (r *reader) extend(of *parent) {
-	if of == nil || of.largest == 0 || of.failed || r.taken < startAfter {
-		return
-	}
-	r.decay()
-	window := int(min(r.recentBlocks, windowBlocks, min(r.recentBytes, windowBytes)/float64(of.largest)))
-	step := max(1, window/requestsPerWindow)
-	for of.requested = max(of.requested, of.wanted); of.requested < len(of.links); {
-		end := min(of.requested+step, len(of.links))
-		if end > of.wanted+window || !r.request(of.links[of.requested:end], of) {
-			return
-		}
-		of.requested = end
-	}
-}
-
 // request starts one request, and reports whether there was memory for it.
-func (r *reader) request(links []cid.Cid, of *parent) bool {
-	if !r.reserve(len(links) * of.largest) {
+func (r *reader) request(links []cid.Cid, of *parent, estimate int) bool {
+	if !r.reserve(len(links) * estimate) {
 		return false
 	}
 	batch, ids := map[cid.Cid]*slot{}, []cid.Cid(nil)
 	for _, id := range links {
 		if r.ahead[id] != nil || id.Prefix().MhType == multihash.IDENTITY {
-			r.reserve(-of.largest)
+			r.reserve(-estimate)
 			continue
 		}
-		s := &slot{done: make(chan struct{}), reserved: of.largest}
+		s := &slot{done: make(chan struct{}), reserved: estimate}
 		r.ahead[id], batch[id], ids = s, s, append(ids, id)
 	}
 	if len(ids) > 0 {
@@ -206,7 +201,7 @@ func (r *reader) prefetch(ctx context.Context, batch map[cid.Cid]*slot, ids []ci
 		if failed = err != nil; failed {
 			break
 		}
-		if r.countArrival(b); !r.fill(batch[b.Cid()], b) {
+		if r.countArrival(b, 0); !r.fill(batch[b.Cid()], b, of) {
 			break
 		}
 		delete(batch, b.Cid())
@@ -221,9 +216,10 @@ func (r *reader) prefetch(ctx context.Context, batch map[cid.Cid]*slot, ids []ci
 }
 
 // fill puts a block in its slot, unless it is larger than the estimate and there is no memory for it.
-func (r *reader) fill(s *slot, b blocks.Block) bool {
+func (r *reader) fill(s *slot, b blocks.Block, of *parent) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	of.largest = max(of.largest, len(b.RawData()))
 	if s != nil && r.ahead != nil && r.ahead[b.Cid()] != s { // skipped
 		close(s.done)
 		return true

@@ -107,16 +107,18 @@ func TestLongReadSavesRoundTrips(t *testing.T) {
 
 func TestHowFarAhead(t *testing.T) {
 	for _, test := range []struct {
-		name        string
-		perLeaf     time.Duration
-		taken, most int
+		name               string
+		roundTrip, perLeaf time.Duration
+		taken, most        int
 	}{
-		{"short range", time.Millisecond, 30, 0},
-		{"slow link", 2 * time.Second, 100, 1},
-		{"fast link", time.Millisecond, 100, windowBytes / leafSize},
+		{"short range nearby", time.Millisecond, time.Millisecond, 30, 0},
+		{"short range", 40 * time.Millisecond, time.Millisecond, readerBatch, 0},
+		{"longer range", 40 * time.Millisecond, time.Millisecond, 15, 2 * 15},
+		{"slow link", 40 * time.Millisecond, 2 * time.Second, 100, 1},
+		{"fast link", 40 * time.Millisecond, time.Millisecond, 100, windowBytes / leafSize},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			h := newHolder(t, 1000, 40*time.Millisecond)
+			h := newHolder(t, 1000, test.roundTrip)
 			h.perLeaf = test.perLeaf
 			h.take(t, new(Budget).Wrap(t.Context(), h.read), test.taken)
 			time.Sleep(time.Minute)
