@@ -123,6 +123,7 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 		return
 	}
 	if !n.storesBlocks(call.Name, call.Args) {
+		announceRead(ctx, call)
 		w = newLostShardsResponse(ctx, w)
 		defer nameLostShards(ctx, w)
 	}

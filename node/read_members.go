@@ -8,6 +8,7 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/repo"
 
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
@@ -50,6 +51,16 @@ func (n *Node) withMembers(ctx context.Context, store bool) context.Context {
 	}
 	ctx = readahead.WithLocal(ctx)
 	return peerread.WithoutStoring(ctx, n.transientRead(ctx, n.config.Elsewhere()))
+}
+
+// announceRead tells the read in ctx which blocks a command will want, which saves round trips.
+func announceRead(ctx context.Context, call kuborpc.Call) {
+	if len(call.Args) > 0 {
+		peerread.Expect(ctx, call.Args[0])
+	}
+	if call.Name == "get" || call.Name == "dag/export" {
+		readahead.ReadsWhole(ctx)
+	}
 }
 
 // transientRead adds read-ahead, and the request's cache if it has one, to a read that stores nothing.

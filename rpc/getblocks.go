@@ -23,7 +23,8 @@ import (
 
 // Limits of api.LendProtocol, with which members fetch blocks from one another. The request is a
 // 4-byte big-endian length, a zero byte and the CIDs. Replies are batches as in the blocks
-// protocol; after a failure, the last header holds the error as JSON.
+// protocol; after a failure, the last header holds the error as JSON. The second of two CIDs may be
+// a path below the first; see internal/content/trail.
 const (
 	// flagFailed is the flag byte of a final reply header that holds an error instead of block sizes.
 	flagFailed = 2

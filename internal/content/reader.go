@@ -122,13 +122,13 @@ func (r *Reader) open(ctx context.Context, path api.Path) (*request, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx = r.deps.Cache.Begin(ctx)
 	lifetime, cancel := context.WithCancel(readahead.WithLocal(ctx))
+	lifetime = r.deps.Cache.Begin(lifetime)
 	metered, free := dag.MeterReads(lifetime, dag.KeepsFiles)
 	count := func(b blocks.Block) error { return dag.CountRead(metered, b) }
 	release := func() { cancel(); free(); leave() }
 	remote := r.deps.remote(func() contract.Reading {
-		return r.readAhead.Wrap(lifetime, peerread.CacheOf(ctx).Wrap(r.deps.Peers()))
+		return r.readAhead.Wrap(lifetime, peerread.CacheOf(lifetime).Wrap(r.deps.Peers()))
 	})
 	req := &request{store: &store{deps: &r.deps, remote: remote, count: count}, paths: []string{string(path)}, release: release}
 	req.noteLocal = func(b blocks.Block) { readahead.NoteLocal(lifetime, b) }
@@ -161,6 +161,8 @@ func (r *request) resolve(ctx context.Context) error {
 	}
 	if mode.MaxDepth() >= 0 {
 		r.only = root.Cid
+	} else {
+		r.remote.Expect(r.paths[len(r.paths)-1])
 	}
 	r.object, err = r.load(ctx, root.Cid, root.String())
 	for _, name := range segments[1:] {

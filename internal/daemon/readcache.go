@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
+	"github.com/holdfast-ipfs/holdfast/internal/content/trail"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
@@ -28,15 +29,16 @@ func (d *Daemon) readCacheSweeper() worker.Worker {
 }
 
 // readSessions returns a function like NewSession of sources. Its sessions ask the holders of the
-// request's root first even if the read cache has supplied that block.
+// request's root first even if the read cache has supplied that block, and get the blocks of a path together.
 func readSessions(sources blocktransfer.Peers) func() contract.Reading {
+	sources.Fetch = trail.WithQueries(sources.Fetch)
 	return func() contract.Reading {
 		var start sync.Once
 		var session contract.Reading
-		return func(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+		return trail.UnlessReceived(func(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 			start.Do(func() { session = belowRoot(sources, peerread.CacheOf(ctx).Root()).NewSession() })
 			return session(ctx, wanted)
-		}
+		})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/trail"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -21,12 +22,15 @@ type Store interface {
 // Server reads and writes blocks on behalf of other peers.
 type Server struct{ Store Store }
 
-// Blocks reads from the local store only. Only a request for a single block is verified here:
+// Blocks reads from the local store only. Only a request for a single block or a path is verified here:
 // receivers verify all blocks and request a corrupt one again on its own, which lets this peer
 // detect the corruption.
 func (s Server) Blocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	if len(wanted) == 1 {
 		return contract.EachBlock(ctx, wanted, s.Store.LocalBlock)
+	}
+	if path := trail.Answer(ctx, wanted, s.Store.LocalBlock); path != nil {
+		return path
 	}
 	return s.Store.LentBlocks(ctx, wanted)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/trail"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -31,6 +32,7 @@ type Options struct {
 // Reader reads the blocks of one request. It is safe for concurrent use.
 type Reader struct {
 	options Options
+	trail   trail.Trail
 
 	mu          sync.Mutex
 	session     contract.Reading // nil until it is needed
@@ -40,6 +42,9 @@ type Reader struct {
 
 // New returns a Reader for one request.
 func New(options Options) *Reader { return &Reader{options: options} }
+
+// Expect names the path that the request is about to resolve, so that a member can send its blocks together.
+func (r *Reader) Expect(path string) { r.trail.Expect(path) }
 
 // Result is a block, or why the members did not supply it.
 type Result struct {
@@ -109,7 +114,7 @@ func (r *Reader) attempt(ctx context.Context, session contract.Reading, missing 
 		silence = time.AfterFunc(r.options.Timeout, func() { cancel(errSilent) })
 		defer silence.Stop()
 	}
-	for b, err := range session(ctx, slices.Clone(missing)) {
+	for b, err := range r.trail.Read(ctx, session, slices.Clone(missing)) {
 		if err != nil && errors.Is(context.Cause(ctx), errSilent) {
 			return missing, errSilent
 		} else if err != nil {

@@ -44,6 +44,13 @@ func WithSession(ctx context.Context, source contract.Reading) context.Context {
 	return context.WithValue(ctx, readKey{}, newRead(source, false))
 }
 
+// Expect calls Reader.Expect for the read in ctx, if there is one.
+func Expect(ctx context.Context, path string) {
+	if r, ok := ctx.Value(readKey{}).(*read); ok {
+		r.Expect(path)
+	}
+}
+
 // transientBlock marks a block that is not to be stored. A block service passes each block that it
 // fetches to Put and to NotifyNewBlocks.
 type transientBlock struct{ blocks.Block }

@@ -15,6 +15,7 @@ var contextKeys = map[string]string{
 	"internal/content/readahead.localKey":       "which blocks of one read were local",
 	"internal/content/site.lookupKey":           "how a gateway request finds its site, through the released gateway handler",
 	"internal/content/sourcegateway.orderKey":   "the order in which one stream will ask for blocks",
+	"internal/content/trail.trailKey":           "where one read is on its path, through the released Reading",
 	"internal/content/upload.reservedKey":       "this add's quota is already reserved",
 	"internal/http/dashboard.browserKey":        "the browser that a request to the REST API is made for",
 	"internal/http/httpserver.chargeKey":        "what a request is charged before it is admitted",

@@ -17,6 +17,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
+	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 )
 
@@ -31,6 +32,7 @@ func (b filteredBackend) checkRequestPath(next http.Handler) http.Handler {
 			return
 		}
 		requestFrom(r.Context()).path = r.URL.Path
+		expect(r.Context(), r.URL.Path)
 		next.ServeHTTP(w, r)
 	})
 }
@@ -142,6 +144,7 @@ func (b filteredBackend) ResolveMutable(ctx context.Context, p path.Path) (path.
 	to, ttl, changed, err := b.BlocksBackend.ResolveMutable(ctx, p)
 	if err == nil {
 		err = b.checkPath(ctx, to.String())
+		expect(ctx, to.String())
 	}
 	for _, via := range requestFrom(ctx).via {
 		if err == nil {
@@ -201,6 +204,7 @@ func (b filteredBackend) GetAll(ctx context.Context, p path.ImmutablePath) (boxo
 	if err := b.checkTree(ctx, p); err != nil {
 		return boxo.ContentPathMetadata{}, nil, err
 	}
+	readahead.ReadsWhole(ctx)
 	return b.paced.GetAll(ctx, p)
 }
 
@@ -210,6 +214,7 @@ func (b filteredBackend) GetCAR(ctx context.Context, p path.ImmutablePath, param
 		if err := b.checkTree(ctx, p); err != nil {
 			return boxo.ContentPathMetadata{}, nil, err
 		}
+		readahead.ReadsWhole(ctx)
 	}
 	meterCAR(ctx, params)
 	resolved, car, err := b.BlocksBackend.GetCAR(ctx, p, params)

@@ -48,6 +48,14 @@ func (r cachedPaths) ResolveToLastNode(ctx context.Context, p path.ImmutablePath
 	return target, rest, err
 }
 
+// expect lets a member send the blocks of a path together. For a directory, boxo goes on to its index.html.
+func expect(ctx context.Context, p string) {
+	if strings.HasSuffix(p, "/") {
+		p += "index.html"
+	}
+	peerread.Expect(ctx, p)
+}
+
 // blockLog lists the blocks that one resolution reads.
 type blockLog struct {
 	mu  sync.Mutex
