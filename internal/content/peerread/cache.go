@@ -35,6 +35,7 @@ type Cache struct {
 	epoch      atomic.Uint64 // calls of Clear
 
 	blocks, paths lookups
+	shared        shared
 }
 
 // key names a block, or with a path what is below it.
@@ -54,7 +55,8 @@ type entry struct {
 
 type lookups struct{ hits, misses atomic.Uint64 }
 
-// NewCache returns a cache that adds at most the given bytes to the memory of the process, or nil for 0.
+// NewCache returns a cache that adds at most the given bytes to the memory of the process, or nil for 0. While
+// requests read the same root, their latest blocks take up to a quarter more.
 func NewCache(memory uint64) *Cache {
 	capacity := memory / 3 * 2 // the rest is for fragmentation and the headroom of Go's collector
 	if capacity == 0 {
@@ -63,7 +65,8 @@ func NewCache(memory uint64) *Cache {
 	// With its own expiry or its default executor, otter would start goroutines.
 	options := otter.Options[key, *entry]{MaximumWeight: capacity, Weigher: weigh, Executor: func(run func()) { run() }}
 	options.InitialCapacity = 4096 // without it, otter counts no use until it is half full, and a first scan evicts everything
-	return &Cache{entries: otter.Must(&options), perRequest: int64(memory / requestShare)}
+	return &Cache{entries: otter.Must(&options), perRequest: int64(memory / requestShare),
+		shared: shared{limit: int(min(memory/4, maxRecentBytes)), slots: map[cid.Cid]*slot{}, readers: map[cid.Cid]int{}}}
 }
 
 func weigh(k key, e *entry) uint32 {
@@ -89,6 +92,7 @@ func (c *Cache) Clear() {
 	if c != nil {
 		c.epoch.Add(1)
 		c.entries.InvalidateAll()
+		c.shared.clear()
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
+	"github.com/holdfast-ipfs/holdfast/internal/content/trail"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -22,6 +23,7 @@ type CacheView struct {
 	epoch   uint64
 	expires time.Time
 	read    atomic.Int64 // bytes of the blocks so far, cached or not
+	enter   func()       // counts the request as a reader of its root, once
 
 	mu       sync.Mutex
 	root     cid.Cid
@@ -30,13 +32,16 @@ type CacheView struct {
 
 type viewKey struct{}
 
-// Begin returns the context of a request that may use the cache.
+// Begin returns the context of a request that may use the cache. ctx must end with the request.
 func (c *Cache) Begin(ctx context.Context) context.Context {
 	if c == nil {
 		return ctx
 	}
 	expires := time.Now().Add(MaxAge)
-	return context.WithValue(ctx, viewKey{}, &CacheView{cache: c, epoch: c.epoch.Load(), expires: expires, earliest: expires})
+	v := &CacheView{cache: c, epoch: c.epoch.Load(), expires: expires, earliest: expires}
+	var entered sync.Once
+	v.enter = func() { entered.Do(func() { context.AfterFunc(ctx, c.shared.enter(v.Root())) }) }
+	return context.WithValue(ctx, viewKey{}, v)
 }
 
 // CacheOf returns the view that Begin has put in ctx, or nil.
@@ -69,31 +74,53 @@ func (v *CacheView) get(k key, count *lookups) *entry {
 	return e
 }
 
-// Wrap returns a Reading that asks source only for the blocks that are not cached. It caches only the
-// start of a large read. Read-ahead must wrap the result, because it has to see cached parents too.
+// Wrap returns a Reading that asks source only for the blocks that are neither cached nor being fetched by another
+// request. It caches only the start of a large read. Read-ahead must wrap the result, because it has to see
+// cached parents too.
 func (v *CacheView) Wrap(source contract.Reading) contract.Reading {
 	if v == nil {
 		return source
 	}
 	return func(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 		ctx = context.WithValue(ctx, viewKey{}, v) // for Root; a download continues in other contexts
-		if v.read.Load() >= v.cache.perRequest {
-			return source(ctx, wanted)
-		}
 		return func(yield func(blocks.Block, error) bool) {
-			missing := v.yieldCached(ctx, wanted, yield)
+			missing, more := wanted, true
+			if v.read.Load() < v.cache.perRequest {
+				missing = v.yieldCached(ctx, wanted, yield)
+			}
 			if len(missing) == 0 {
 				return
 			}
-			for b, err := range source(ctx, missing) {
-				if err == nil && v.count(b) {
-					v.addBlock(b)
-				}
-				if !yield(b, err) {
-					return
-				}
+			v.enter()
+			err := v.cache.shared.read(ctx, v.Root(), missing, v.caching(ctx, source), func(b blocks.Block) bool {
+				more = yield(b, nil)
+				return more
+			})
+			if err != nil && more {
+				yield(nil, err)
 			}
 		}
+	}
+}
+
+// caching returns a function that caches what it fetches. A request does not cache the blocks of another's fetch,
+// which may have begun before it.
+func (v *CacheView) caching(ctx context.Context, source contract.Reading) fetchFrom {
+	return func(ids []cid.Cid, arrived func(blocks.Block), deliver func(blocks.Block) bool) error {
+		for b, err := range source(ctx, ids) {
+			if err != nil {
+				return err
+			}
+			for _, fetched := range append(trail.Ahead(ctx), b) {
+				if v.count(fetched) {
+					v.addBlock(fetched)
+				}
+			}
+			if arrived(b); !deliver(b) {
+				break
+			}
+		}
+		return nil
 	}
 }
 
