@@ -28,6 +28,7 @@ type libp2pTransport struct {
 	slots  chan struct{} // semaphore for large incoming block frames
 	reads  readStreams
 
+	reports keptStream // of reportsProtocol
 	buffers streamBuffers
 }
 
@@ -54,6 +55,7 @@ func Serve(h host.Host, services Services, roleOf func(peer.ID) Role) (Transport
 	}
 	(&blockServer{host: guarded, roleOf: roleOf, node: &nodeService{handler: services.Node}, events: services.Events}).register()
 	h.SetStreamHandler(api.ReadsProtocol, readsServer{service: &readsService{handler: services.Reads}, roleOf: roleOf, events: services.Events}.serve)
+	h.SetStreamHandler(reportsProtocol, reportsServer{host: guarded, service: &monitorService{handler: services.Monitor}, events: services.Events}.serve)
 	return NewTransport(h), nil
 }
 
@@ -66,6 +68,9 @@ func NewTransport(h host.Host) Transport {
 func (t *libp2pTransport) Call(ctx context.Context, to peer.ID, service, method string, in, out any) error {
 	if service == serviceJoiner {
 		return t.callJoiner(ctx, to, method, in, out)
+	}
+	if report, ok := in.(api.PeerReport); ok && service == serviceMonitor {
+		return t.callReport(ctx, to, report, out.(*Reply[api.Digest]))
 	}
 	if service == serviceReads {
 		return t.callReads(ctx, to, method, in.(uint64), out.(*Reply[uint64]))

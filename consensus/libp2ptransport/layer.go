@@ -25,6 +25,7 @@ type layer struct {
 // Listen returns a stream layer on h. It resets streams from peers for which allowed returns false;
 // a nil allowed accepts all peers. Dial finds addresses in the host's peerstore.
 func Listen(h host.Host, allowed func(peer.ID) bool) (raft.StreamLayer, error) {
+	h = deltaHost{h}
 	listener, err := gostream.Listen(h, Protocol)
 	if err != nil {
 		return nil, fmt.Errorf("listen for Raft streams: %w", err)

@@ -157,7 +157,7 @@ func (v *testPeer) offered() []protocol.ID {
 func (v *testPeer) send(t testing.TB, from host.Host, id protocol.ID, data []byte) {
 	t.Helper()
 	to := v.at.ID
-	if id == libp2ptransport.Protocol {
+	if id == libp2ptransport.Protocol || id == libp2ptransport.Protocol+"/delta" {
 		to = v.raftAt.ID
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -192,7 +192,8 @@ func (v *testPeer) alive(t testing.TB, from host.Host) error {
 // A peer serves exactly the protocols that the fuzzers cover.
 func TestOfferedProtocols(t *testing.T) {
 	v := startTestPeer(t)
-	want := []protocol.ID{api.BlocksProtocol, "/holdfast/circuit/1", api.JoinProtocol, api.LendProtocol, libp2ptransport.Protocol, api.ReadsProtocol, api.RPCProtocol,
+	want := []protocol.ID{api.BlocksProtocol, "/holdfast/circuit/1", api.JoinProtocol, api.LendProtocol, libp2ptransport.Protocol,
+		libp2ptransport.Protocol + "/delta", api.ReadsProtocol, "/holdfast/reports/1", api.RPCProtocol,
 		"/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0", "/libp2p/circuit/relay/0.2.0/stop"}
 	if got := v.offered(); !slices.Equal(got, want) {
 		t.Errorf("offered %v, want %v", got, want)
@@ -221,6 +222,11 @@ func msgpackOf(t testing.TB, values ...any) []byte {
 	return out.Bytes()
 }
 
+// plainFrame returns a message as package delta sends it unencoded.
+func plainFrame(message []byte) []byte {
+	return append(binary.AppendUvarint(nil, 2*uint64(len(message))+1), message...)
+}
+
 // seeds returns a corpus of valid and malformed messages.
 func seeds(t testing.TB) [][]byte {
 	name := func(service, method string) map[string]string {
@@ -239,6 +245,9 @@ func seeds(t testing.TB) [][]byte {
 		append([]byte{0}, msgpackOf(t, map[string]any{"Term": 1, "Entries": []any{map[string]any{"Data": []byte("x")}}})...),
 		append([]byte{1}, msgpackOf(t, map[string]any{"Term": 1})...),
 		append([]byte{2}, msgpackOf(t, map[string]any{"Term": 1, "Size": 3})...),
+		plainFrame(msgpackOf(t, map[string]any{"Name": "x"})),
+		plainFrame(append([]byte{0}, msgpackOf(t, map[string]any{"Term": 1})...)),
+		plainFrame(deep),
 		deep,
 		append([]byte{0, 0x81, 0xa1, 'x'}, deep...),
 		append([]byte{2, 0x81, 0xa1, 'x'}, deep...),
@@ -250,7 +259,7 @@ func seeds(t testing.TB) [][]byte {
 
 func fuzz(f *testing.F, member bool) {
 	for _, data := range seeds(f) {
-		for id := range byte(10) {
+		for id := range byte(12) {
 			f.Add(id, data)
 		}
 	}

@@ -36,7 +36,7 @@ type Config struct {
 	Version     string         // for the user agent
 	Gater       *Gater         // nil for a host that serves no requests
 	Traffic     *Traffic       // optional
-	Urgent      protocol.ID    // blocks avoid a connection that carries this protocol; optional
+	Urgent      protocol.ID    // blocks avoid a connection that carries this protocol, or one whose ID extends it; optional
 }
 
 // Open starts this peer's libp2p host in the cluster swarm, the members' private network. That is

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -85,7 +86,7 @@ func (t *transferHost) NewStream(ctx context.Context, to peer.ID, ids ...protoco
 func (t *transferHost) carriesUrgent(to peer.ID) bool {
 	return t.urgent != "" && slices.ContainsFunc(t.Network().ConnsToPeer(to), func(c network.Conn) bool {
 		return !mesh.Relayed(c.RemoteMultiaddr()) && // a transfer connection needs a direct dial
-			slices.ContainsFunc(c.GetStreams(), func(s network.Stream) bool { return s.Protocol() == t.urgent })
+			slices.ContainsFunc(c.GetStreams(), func(s network.Stream) bool { return strings.HasPrefix(string(s.Protocol()), string(t.urgent)) })
 	})
 }
 

@@ -70,7 +70,7 @@ var layers = []layer{
 	{pkg: "allocator", why: "placement is pure"},
 	{pkg: "config", may: []string{"internal/parse/listenaddr", "internal/parse/textfile"}, why: "settings are plain values"},
 
-	{pkg: "consensus", may: with(storage, "internal/p2p/msgpack"), why: whyComponent},
+	{pkg: "consensus", may: with(storage, "internal/p2p/delta", "internal/p2p/msgpack"), why: whyComponent},
 	{pkg: "pintracker", may: with(storage, "internal/trackerseam"), why: whyComponent},
 	{pkg: "monitor", why: whyComponent},
 	{pkg: "adder", may: []string{"internal/adderseam", "internal/content/dagbuild", "internal/content/dag", "internal/content/reuse", "internal/replica/writeack",
@@ -121,7 +121,7 @@ var layers = []layer{
 
 	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/parse/reported", "internal/replica/earlystatus", "internal/spool"}, why: whyHandler},
 	{pkg: "ipfsproxy", may: []string{"internal/content/dag", "internal/http/httpx", "internal/spool", "internal/content/kuborpc", "internal/replica/replace", "internal/replica/writeack"}, why: whyHandler},
-	{pkg: "rpc", may: []string{"internal/content/reuse", "internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
+	{pkg: "rpc", may: []string{"internal/content/reuse", "internal/p2p/delta", "internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
 	{pkg: "client", may: []string{"internal/content/filetree", "internal/http/httpx/route", "internal/replica/pinwait"}, why: "programs that import it should get few dependencies"},
 	{pkg: "internal/http/auth", may: []string{"internal/p2p/iplimit", "internal/parse/textfile"}, why: whyHandler},
 	{pkg: "internal/http/dashboard", may: []string{"client", "internal/http/httpx", "internal/parse/reported"}, why: "it reaches the cluster only through the REST API"},
