@@ -80,7 +80,6 @@ func New(config Config, deps Deps) (*Log, error) {
 		return nil, errors.New("configure consensus: Machine, Transport, Logs, Stable and FS are required")
 	}
 	health := cmp.Or(deps.Health, sickness.NewLocal())
-	recent := &entryCache{LogStore: timedLogs{deps.Logs, func() func() { return health.TimeWrite(config.Dir) }}}
 	logger := cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
 	l := &Log{
 		handle:    &raftHandle{self: config.ID, server: serverID(config.ID)},
@@ -96,6 +95,8 @@ func New(config Config, deps Deps) (*Log, error) {
 		l.defaultLease = config.LeaderLease
 	}
 	l.resyncing.Store(config.Resync)
+	timed := timedLogs{deps.Logs, func() func() { return health.TimeWrite(config.Dir) }}
+	recent := &entryCache{LogStore: watchedLogs{timed, func(last uint64) { l.pacer.storing(last) }}}
 	store := snapshots.New(deps.FS, deps.FS.PathJoin(config.Dir, "snapshots"), logger)
 	if v, ok := deps.Machine.(optional.Verifier); ok {
 		store.Verify = v.Verify
@@ -107,7 +108,8 @@ func New(config Config, deps Deps) (*Log, error) {
 	l.batcher = &batcher{handle: l.handle, maxCommands: config.MaxBatchCommands, maxBytes: config.MaxBatchBytes,
 		queue: make(chan *proposal, queueLength), slots: make(chan struct{}, entriesInFlight),
 		idle: make(chan struct{}, 1), stopping: l.stopping, done: l.done}
-	l.pacer = &pacer{handle: l.handle, watermark: l.applied, stopping: l.stopping, lanes: map[raft.ServerID]*lane{}}
+	l.pacer = &pacer{handle: l.handle, watermark: l.applied, stopping: l.stopping, lanes: map[raft.ServerID]*lane{},
+		timeout: config.HeartbeatTimeout, lease: config.LeaderLease}
 	l.demander = &demander{handle: l.handle, needed: make(chan struct{}, 1), stopping: l.stopping}
 	l.membership = &membership{handle: l.handle, logger: logger, snapshotForJoin: l.compactor.snapshotForJoin, lastChange: newWatermark(),
 		pacer: l.pacer, answerTimeout: config.HeartbeatTimeout}

@@ -8,12 +8,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pacedTransport connects the pacer to Raft's messages. Pacing adds two signals to the protocol, in
+// pacedTransport connects the pacer to Raft's messages. Pacing adds three signals to the protocol, in
 // forms that a peer of an earlier release ignores:
 //
 //   - A learner accepts pacing by setting NoRetryBackoff in a successful response. Raft reads that
 //     field only after a failure. A learner that does not set it is not paced, because it would
 //     forget its leader and could not demand entries.
+//   - A voter that has committed its whole log says so in its response to a heartbeat (see settledMark).
 //   - A learner demands entries with an AppendEntries request of term 0, which no leader has.
 type pacedTransport struct {
 	closableTransport
@@ -43,6 +44,7 @@ func (t *pacedTransport) AppendEntries(id raft.ServerID, target raft.ServerAddre
 	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if isHeartbeat(args) {
 		t.pacer.holdHeartbeat(id, args.Term)
+		t.pacer.holdVoterHeartbeat(id)
 		return t.sendHeartbeat(id, target, args, resp)
 	}
 	err := t.send(id, target, args, resp)
@@ -57,7 +59,11 @@ func (t *pacedTransport) AppendEntries(id raft.ServerID, target raft.ServerAddre
 // send sends a request and records its outcome.
 func (t *pacedTransport) send(id raft.ServerID, target raft.ServerAddress,
 	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	began := time.Now()
 	err := t.closableTransport.AppendEntries(id, target, args, resp)
+	if isHeartbeat(args) {
+		t.pacer.recordHeartbeat(id, args.Term, began, resp, err)
+	}
 	succeeded := err == nil && resp.Success
 	t.pacer.record(id, args, succeeded, succeeded && resp.NoRetryBackoff)
 	if err == nil {
@@ -87,15 +93,18 @@ type voterPipeline struct {
 	pacer *pacer
 }
 
-// AppendEntries sends entries, unless the follower was demoted.
+// AppendEntries sends entries, unless the follower was demoted. Raft does not use the future.
 func (p voterPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	if !p.pacer.mayPipeline(p.id) {
 		return nil, errDemoted
 	}
+	if p.pacer.holdEmpty(p.id, args) {
+		return nil, nil
+	}
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
-// deliver passes an incoming message to Raft. It answers a demand itself, and on a learner marks
+// deliver passes an incoming message to Raft. It answers a demand itself, and marks
 // Raft's response as accepting pacing.
 func (t *pacedTransport) deliver(rpc raft.RPC, to chan<- raft.RPC, quit <-chan struct{}) {
 	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
@@ -109,7 +118,8 @@ func (t *pacedTransport) deliver(rpc raft.RPC, to chan<- raft.RPC, quit <-chan s
 		return
 	}
 	handle := t.pacer.handle
-	if isLearner, _ := handle.learner(handle.server); !isLearner {
+	isLearner, _ := handle.learner(handle.server)
+	if !isLearner && !isHeartbeat(request) {
 		deliver(rpc, to, quit)
 		return
 	}
@@ -117,8 +127,10 @@ func (t *pacedTransport) deliver(rpc raft.RPC, to chan<- raft.RPC, quit <-chan s
 	deliver(raft.RPC{Command: request, RespChan: answer}, to, quit)
 	select {
 	case got := <-answer: // waiting delays nothing, because Raft handles one message at a time
-		if response, ok := got.Response.(*raft.AppendEntriesResponse); ok && response.Success {
+		if response, ok := got.Response.(*raft.AppendEntriesResponse); ok && response.Success && isLearner {
 			response.NoRetryBackoff = true
+		} else if ok && response.Success {
+			t.pacer.markSettled(response)
 		}
 		rpc.Respond(got.Response, got.Error)
 	case <-quit:

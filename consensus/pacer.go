@@ -39,9 +39,12 @@ type pacer struct {
 	watermark *watermark      // index that the machine has applied
 	stopping  <-chan struct{} // closed when Run starts to shut down
 
+	timeout, lease time.Duration // HeartbeatTimeout and LeaderLease of this peer
+
 	mu        sync.Mutex
 	lanes     map[raft.ServerID]*lane // of the current leadership; guards their fields too
 	expedited time.Time               // ahead of now by the cost of the recent calls of Expedite
+	end       logEnd
 }
 
 // lane is the pacing state of one follower.
@@ -57,6 +60,8 @@ type lane struct {
 	changed   chan struct{} // closed by wake; nil without waiters
 	responded chan struct{} // closed by releaseFailure; nil unless a request has failed since the last response
 	offered   bool          // a transfer of the leadership to it has begun
+	settled   uint64        // end of its log, if it is known to have committed all of that; otherwise 0
+	beat      time.Time     // when it is due for a heartbeat, if it is settled
 }
 
 func (l *lane) wake() {
@@ -100,7 +105,7 @@ func (p *pacer) reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, l := range p.lanes {
-		l.term = 0
+		l.term, l.settled = 0, 0
 		l.releaseFailure()
 		l.wake()
 	}

@@ -56,6 +56,7 @@ func (p *pacer) prepareTransfer(ctx context.Context, id raft.ServerID, limit tim
 		return false
 	}
 	l.offered = true
+	l.reconsider() // see isSettled
 	l.releaseFailure()
 	return true
 }
