@@ -58,6 +58,9 @@ type link struct {
 	contact bool
 	dialing bool
 	failed  bool // the last dial failed
+
+	pingIn   int // rounds; see pingDue; like usedAt
+	heardFor int // rounds in a row with data from the member; like usedAt
 }
 
 // NewAddressBook returns the AddressBook of a host that was opened with g; Run starts it.
@@ -121,7 +124,7 @@ func (b *AddressBook) Run(ctx context.Context) error {
 		}
 		contacts, used := b.contacts(known), b.used()
 		links := b.update(known)
-		b.checkLinks(ctx, links, round, &dials)
+		b.checkLinks(ctx, links, &dials)
 		for _, l := range links {
 			if !b.maintain(l.member, l.link, contacts[l.member.ID], used[l.member.ID]) {
 				continue

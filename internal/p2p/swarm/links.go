@@ -15,9 +15,11 @@ import (
 )
 
 const (
-	// idleCheckRounds is the number of rounds between pings to the neighbours. Pinging all contacts
+	// idleCheckRounds is the most rounds between pings to a silent neighbour. Pinging all contacts
 	// would make a voter's work grow with the cluster.
 	idleCheckRounds = 5
+	// steadyRounds with data in a row show that a neighbour sends all the time. A single ping can span two.
+	steadyRounds = 3
 	// cutAfter is how long a member must be unreachable and up before an alert is raised.
 	cutAfter = 6 * time.Second
 	// reportedAfter is how far into that time the member must have reported to the leader, because a
@@ -28,20 +30,18 @@ const (
 )
 
 // checkLinks sends one round's pings in goroutines of pings, and updates the list of cut links.
-func (b *AddressBook) checkLinks(ctx context.Context, links []memberLink, round int, pings *sync.WaitGroup) {
+func (b *AddressBook) checkLinks(ctx context.Context, links []memberLink, pings *sync.WaitGroup) {
 	ids := make([]peer.ID, len(links))
 	for i, l := range links {
 		ids[i] = l.member.ID
 	}
 	b.measureLoss(ctx, ids, pings)
-	var neighbours map[peer.ID]bool
-	if round%idleCheckRounds == 0 {
-		neighbours = ring.Neighbours(b.self, ids)
-	}
+	neighbours := ring.Neighbours(b.self, ids)
 	var cut []api.Condition
 	for _, l := range links {
 		id := l.member.ID
-		if b.Unresponsive(id) && !b.down(id) || neighbours[id] && b.connected(id) {
+		due := neighbours[id] && b.connected(id) && l.link.pingDue(b.signs.heardAgain(id))
+		if due || b.Unresponsive(id) && !b.down(id) {
 			pings.Go(func() { _ = b.check(ctx, id) }) // Unresponsive has the result
 		}
 		if b.transfers(id) { // show that this peer is alive, although the member's pings are stuck behind its blocks
@@ -61,6 +61,25 @@ func (b *AddressBook) checkLinks(ctx context.Context, links []memberLink, round 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.cut = cut
+}
+
+// pingDue reports whether to ping a neighbour in this round. Whatever it has sent since the round before, such as its
+// own ping, counts as an answer. One that was sending all the time, as Raft does, is pinged as soon as it stops.
+func (l *link) pingDue(heard bool) bool {
+	l.pingIn--
+	if l.heardFor++; !heard {
+		l.heardFor = 0
+	}
+	due := !heard && l.pingIn <= 0
+	switch {
+	case due:
+		l.pingIn = idleCheckRounds
+	case l.heardFor >= steadyRounds:
+		l.pingIn = 1
+	case heard:
+		l.pingIn = idleCheckRounds - 1
+	}
+	return due
 }
 
 // confirmCut times an unreachable member, and reports whether one process of it has kept reporting to the

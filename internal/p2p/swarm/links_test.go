@@ -72,8 +72,8 @@ func TestCutLinkRaisesAlert(t *testing.T) {
 		alert := func() (text string) {
 			var pings sync.WaitGroup
 			defer pings.Wait()
-			for round := range rounds {
-				b.checkLinks(t.Context(), links, round, &pings)
+			for range rounds {
+				b.checkLinks(t.Context(), links, &pings)
 				time.Sleep(addressInterval)
 			}
 			for _, c := range b.Conditions() {
@@ -116,8 +116,8 @@ func TestStoppedMemberIsNoCutLink(t *testing.T) {
 				return view
 			}}
 			raised := false
-			for round := range 5 {
-				b.checkLinks(t.Context(), links, round, new(sync.WaitGroup))
+			for range 5 {
+				b.checkLinks(t.Context(), links, new(sync.WaitGroup))
 				raised = raised || len(b.Conditions()) > 0
 				time.Sleep(addressInterval)
 			}
@@ -144,8 +144,8 @@ func TestSlowDestinationIsKept(t *testing.T) {
 		defer running.Wait()
 		running.Go(func() {
 			links := []memberLink{{&api.Member{ID: "from"}, &link{}}}
-			for round := range rounds {
-				destination.checkLinks(t.Context(), links, round, &running)
+			for range rounds {
+				destination.checkLinks(t.Context(), links, &running)
 				time.Sleep(addressInterval)
 			}
 		})

@@ -23,7 +23,8 @@ const silenceLimit = 3 * time.Second
 // States of a member in signs.
 const (
 	heard  int32 = iota // it has sent something since the last ping
-	pinged              // it has not yet
+	noted               // and heardAgain has reported that
+	pinged              // it has sent nothing since the last ping
 	silent              // and silenceLimit has passed
 )
 
@@ -39,6 +40,12 @@ func (s *signs) hear(id peer.ID) {
 	if state, ok := s.states.Load(id); ok {
 		state.(*atomic.Int32).Store(heard)
 	}
+}
+
+// heardAgain reports whether data has arrived from a peer since the last call. It knows only peers that were pinged.
+func (s *signs) heardAgain(id peer.ID) bool {
+	state, ok := s.states.Load(id)
+	return ok && state.(*atomic.Int32).CompareAndSwap(heard, noted)
 }
 
 // liveness detects members that are frozen or cut off. Their connections stay open for up to a
@@ -82,6 +89,7 @@ func (l *liveness) awaitSign(ctx context.Context, id peer.ID) error {
 	stored, _ := l.signs.states.LoadOrStore(id, new(atomic.Int32))
 	state := stored.(*atomic.Int32)
 	state.CompareAndSwap(heard, pinged)
+	state.CompareAndSwap(noted, pinged)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answer := make(chan error, 1)
@@ -96,7 +104,7 @@ func (l *liveness) awaitSign(ctx context.Context, id peer.ID) error {
 			state.Store(heard)
 		case <-time.After(probeInterval):
 		}
-		if state.Load() == heard {
+		if now := state.Load(); now == heard || now == noted {
 			return nil
 		}
 	}
