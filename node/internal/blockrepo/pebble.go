@@ -151,6 +151,7 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	}
 	blobMissing := new(atomic.Bool)
 	options := pebbleOptions(blobMissing)
+	options.Experimental.CompactionScheduler = pebbledb.NewBursts() // never told of a burst; the default polls every 100 ms
 	blobTarget := lowerBlobGarbage(options)
 	fullFS := newDiskFullFS(blobFS{fs})
 	options.FS = zerofill.PebbleLogs(fullFS)
