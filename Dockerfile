@@ -2,7 +2,7 @@
 #
 #     docker build --build-arg COMMIT=$(git rev-parse --short=12 HEAD) -t holdfast .
 #
-# It needs Docker 25 or later.
+# It needs BuildKit, the default of Docker since version 23.
 
 ARG GO_VERSION=1.27.5
 FROM golang:${GO_VERSION} AS build
@@ -30,8 +30,9 @@ USER 65532:65532
 VOLUME /data
 # REST API, IPFS proxy, cluster swarm, Pinning Service API, gateway, IPFS swarm
 EXPOSE 9094 9095 9096 9097 8080 4001/tcp 4001/udp
-# A check costs as much CPU time as several seconds of an idle peer, so it is frequent only until the peer is ready.
-HEALTHCHECK --interval=30s --timeout=5s --start-period=60s --start-interval=2s --retries=2 CMD ["cluster-service", "health", "ready"]
+# A check costs as much CPU time as several seconds of an idle peer, so it is rare. Recent engines check every
+# 5 s during the start period.
+HEALTHCHECK --interval=30s --timeout=5s --start-period=60s --retries=2 CMD ["cluster-service", "health", "ready"]
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["cluster-service"]
 CMD ["daemon"]
