@@ -15,7 +15,7 @@ import (
 
 const (
 	// deltaProtocol is Protocol on a stream of package delta. Earlier releases lack it.
-	deltaProtocol = Protocol + "/delta"
+	deltaProtocol = Protocol + delta.Suffix
 	// deltaLimit admits responses and the requests without entries. Entries may have secrets.
 	deltaLimit = 320
 )

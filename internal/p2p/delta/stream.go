@@ -5,10 +5,18 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"strings"
 
 	pool "github.com/libp2p/go-buffer-pool"
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/protocol"
 )
+
+// Suffix ends the ID of a protocol that is another one on a wrapped stream.
+const Suffix = "/delta"
+
+// Base returns a protocol's ID without Suffix. Traffic is counted under it, whichever form a peer speaks.
+func Base(id protocol.ID) protocol.ID { return protocol.ID(strings.TrimSuffix(string(id), Suffix)) }
 
 // A frame carries one Write. It starts with a uvarint: twice the size of the message, plus plainFrame if the
 // message follows as it is. Otherwise its steps follow, and it becomes part of the history.

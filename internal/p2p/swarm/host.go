@@ -20,6 +20,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/delta"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/iplimit"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/muxer"
@@ -154,12 +155,12 @@ type Traffic struct{ metrics.BandwidthCounter }
 
 // LogSentMessageStream implements metrics.Reporter.
 func (t *Traffic) LogSentMessageStream(size int64, of protocol.ID, _ peer.ID) {
-	t.BandwidthCounter.LogSentMessageStream(size, of, "")
+	t.BandwidthCounter.LogSentMessageStream(size, delta.Base(of), "")
 }
 
 // LogRecvMessageStream implements metrics.Reporter.
 func (t *Traffic) LogRecvMessageStream(size int64, of protocol.ID, _ peer.ID) {
-	t.BandwidthCounter.LogRecvMessageStream(size, of, "")
+	t.BandwidthCounter.LogRecvMessageStream(size, delta.Base(of), "")
 }
 
 // ByProtocol returns the bytes sent and received so far and the current rates, by protocol ID.
