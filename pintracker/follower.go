@@ -71,14 +71,35 @@ func (f *follower) awaitIndex(ctx context.Context, index uint64) {
 // fixed cost. The first change after an idle period is not delayed.
 const followInterval = 10 * time.Millisecond
 
-// followIntervalAfter returns the time until the next read, after one that found the changes of a period. In a
-// fast stream the pinner waits for pinInterval anyway, so larger batches delay little.
-func followIntervalAfter(changes int, period time.Duration) time.Duration {
-	const streamRate = 1000 // changes per second
-	if changes >= busyThreshold && float64(changes) >= streamRate*period.Seconds() {
-		return pinInterval / 2
+// streamInterval is the time between two reads during a stream of changes. Each read starts a batch of fetches and
+// one of pins, whose calls to other peers and disk syncs cost more than a small pin and delay the Raft log.
+const streamInterval = pinInterval / 2
+
+// Changes per second that make a stream.
+const (
+	slowStreamRate = 100
+	fastStreamRate = 1000
+)
+
+// pause waits for the time of the next read, after one that began at a time and found the changes of a period. In a
+// fast stream the pinner waits for pinInterval anyway, so larger batches delay little. A slow stream may come from
+// clients that wait for their pins, so a request for the status of an unread change ends the longer wait.
+func (f *follower) pause(ctx context.Context, began time.Time, changes int, period time.Duration) {
+	reaches := func(rate float64) bool { return float64(changes) >= rate*period.Seconds() }
+	interval := followInterval
+	if changes >= busyThreshold && reaches(fastStreamRate) {
+		interval = streamInterval
 	}
-	return followInterval
+	if early := interval - time.Since(began); early > 0 {
+		backoff.Sleep(ctx, early)
+	}
+	if early := streamInterval - time.Since(began); early > 0 && changes > 1 && reaches(slowStreamRate) {
+		select {
+		case <-time.After(early):
+		case <-f.reconciler.toFollow:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // follow reconciles every CID that changes after the index since.
@@ -114,9 +135,7 @@ func (f *follower) follow(ctx context.Context, since uint64) error {
 		case <-changed:
 		case <-ctx.Done():
 		}
-		if early := followIntervalAfter(len(changes), began.Sub(previous)) - time.Since(began); early > 0 {
-			backoff.Sleep(ctx, early)
-		}
+		f.pause(ctx, began, len(changes), began.Sub(previous))
 	}
 	return nil
 }

@@ -32,6 +32,7 @@ type reconciler struct {
 	// These signals wake the goroutines that act on changed records.
 	toFetch, toUnpin, toDiff signal
 	toSync                   signal            // wakes syncLoop
+	toFollow                 signal            // someone waits for a change that the follower has not read
 	onRepeated               func(key string)  // the pin was requested again and should be verified
 	onRepaired               func(key string)  // an incomplete pin is complete again
 	onPinned                 func(began int64) // a batch was pinned; began is the tick of its earliest fetch

@@ -182,7 +182,10 @@ func (r *reconciler) preview(cids []cid.Cid) ([]store.Entry, error) {
 			continue
 		}
 		if r.ops[e.Cid] == nil && !(known[i] && lags) {
-			next, _ := r.policy.Converge(e.Rec, known[i], pin, wanted, now)
+			next, unread := r.policy.Converge(e.Rec, known[i], pin, wanted, now)
+			if unread {
+				r.toFollow.wake()
+			}
 			if !next.Claims.SameCompleted(e.Rec.Claims) {
 				if next, err = r.convergeNow(e.Cid, pin, e.Rec, now); err != nil {
 					return nil, err
