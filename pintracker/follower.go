@@ -94,11 +94,7 @@ func (f *follower) pause(ctx context.Context, began time.Time, changes int, peri
 		backoff.Sleep(ctx, early)
 	}
 	if early := streamInterval - time.Since(began); early > 0 && changes > 1 && reaches(slowStreamRate) {
-		select {
-		case <-time.After(early):
-		case <-f.reconciler.toFollow:
-		case <-ctx.Done():
-		}
+		f.reconciler.toFollow.await(ctx, early)
 	}
 }
 

@@ -75,7 +75,8 @@ func (p *pinner) run(ctx context.Context) error {
 		if count += len(ops); count < busyPinCount {
 			backoff.Sleep(ctx, batchDelay)
 		} else if p.pending() < batchSize {
-			backoff.Sleep(ctx, pinInterval)
+			backoff.Sleep(ctx, followInterval)
+			p.reconciler.toPin.await(ctx, pinInterval-followInterval)
 		}
 	}
 	return nil

@@ -33,6 +33,7 @@ type reconciler struct {
 	toFetch, toUnpin, toDiff signal
 	toSync                   signal            // wakes syncLoop
 	toFollow                 signal            // someone waits for a change that the follower has not read
+	toPin                    signal            // someone waits for a pin that only the pinner delays
 	onRepeated               func(key string)  // the pin was requested again and should be verified
 	onRepaired               func(key string)  // an incomplete pin is complete again
 	onPinned                 func(began int64) // a batch was pinned; began is the tick of its earliest fetch
@@ -247,6 +248,15 @@ func (s signal) wake() {
 	select {
 	case s <- struct{}{}:
 	default:
+	}
+}
+
+// await returns after a wake-up, after limit, or when ctx is done.
+func (s signal) await(ctx context.Context, limit time.Duration) {
+	select {
+	case <-s:
+	case <-time.After(limit):
+	case <-ctx.Done():
 	}
 }
 

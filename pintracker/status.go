@@ -181,7 +181,11 @@ func (r *reconciler) preview(cids []cid.Cid) ([]store.Entry, error) {
 		if !known[i] && !wanted {
 			continue
 		}
-		if r.ops[e.Cid] == nil && !(known[i] && lags) {
+		o := r.ops[e.Cid]
+		if o != nil && o.fetched {
+			r.toPin.wake()
+		}
+		if o == nil && !(known[i] && lags) {
 			next, unread := r.policy.Converge(e.Rec, known[i], pin, wanted, now)
 			if unread {
 				r.toFollow.wake()

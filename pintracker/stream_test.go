@@ -26,22 +26,23 @@ func TestSlowStreamIsPinnedInBatches(t *testing.T) {
 	})
 }
 
-// A client that asks for the status of its pin does not wait for the next batch of a slow stream.
-func TestAwaitedPinOvertakesSlowStream(t *testing.T) {
-	bubble(t, func(t *testing.T, r *rig) {
-		const gap = 4 * time.Millisecond
-		r.start()
-		defer r.stop()
-		settle()
-		for i := range 250 {
-			r.source.pin(nthCid(i), api.ModeRecursive, "", self)
-			if i%37 != 36 {
+// A client that polls the status of its pin waits neither for the next batch of a slow stream nor for the pinner's.
+func TestAwaitedPinOvertakesStream(t *testing.T) {
+	for _, gap := range []time.Duration{4 * time.Millisecond, 1500 * time.Microsecond} {
+		bubble(t, func(t *testing.T, r *rig) {
+			r.start()
+			defer r.stop()
+			settle()
+			for i := range 1000 {
+				r.source.pin(nthCid(i), api.ModeRecursive, "", self)
+				began := time.Now()
+				for i%97 == 96 && r.status(nthCid(i)).Status != api.StatusPinned {
+					if time.Sleep(time.Millisecond); time.Since(began) > 2*followInterval+busyBatchDelay {
+						t.Fatalf("pin %d of a stream with gaps of %s is not complete after %s", i, gap, time.Since(began))
+					}
+				}
 				time.Sleep(gap)
-				continue
 			}
-			r.status(nthCid(i))
-			time.Sleep(followInterval + 4*batchDelay)
-			r.want(nthCid(i), api.StatusPinned)
-		}
-	})
+		})
+	}
 }

@@ -97,7 +97,7 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 	}
 	r := &reconciler{self: cfg.Self, source: deps.Source, store: records, clock: clock{wall: deps.Wall},
 		outcomes: newOutcomes(cfg.Self, deps.Events, deps.Logger), toFetch: newSignal(), toUnpin: newSignal(), toDiff: newSignal(), toSync: newSignal(),
-		toFollow: newSignal(),
+		toFollow: newSignal(), toPin: newSignal(),
 		policy: record.Policy{RetryMin: cfg.RetryMin, RetryMax: cfg.RetryMax, DeadDelay: cfg.DeadDelay,
 			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPinAge, Rand: cfg.Rand, Self: cfg.Self, OneLane: records.OldLayout,
 			NamespaceLanes: deps.NamespaceLanes, ClaimsOn: deps.Peer.ClaimsOn},
