@@ -219,6 +219,7 @@ func (a *Adder) store(ctx context.Context, upload *multipart.Reader, s *sink, ou
 	if err := s.meter.measure(ctx, out.roots); err != nil {
 		return err
 	}
+	s.mayPinEarly = !s.plan.params.NoPin && !s.plan.car
 	holders, err := s.finish(ctx)
 	if err != nil {
 		return err
@@ -301,10 +302,11 @@ func (a *Adder) importUpload(ctx context.Context, upload *multipart.Reader, plan
 // commit pins the roots, waits until enough peers have their blocks, and records those peers in roots.
 func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []api.AddedOutput) error {
 	pinned, err := a.pin(ctx, s, holders, roots)
-	stored := s.close()
 	if err != nil {
 		return err
 	}
+	s.settle(ctx)
+	stored := s.close()
 	for i := range roots {
 		if pinned[roots[i].Cid.Cid] == nil {
 			continue

@@ -33,7 +33,7 @@ type silence struct {
 
 // open adds a destination, and watches it.
 func (s *sink) open(ctx context.Context, id peer.ID) {
-	t := s.adder.openTarget(writeowner.Join(ctx, s.owner), id, s.sent.batches)
+	t := s.adder.openTarget(writeowner.Join(ctx, s.owner), id, s.sent.batches, s.relayFor(id))
 	s.targets = append(s.targets, t)
 	if s.adder.deps.Probe != nil {
 		go s.watch(ctx, t)
@@ -52,6 +52,7 @@ func (s *sink) watch(ctx context.Context, t *target) {
 			since = time.Time{}
 			continue
 		}
+		t.doubted.raise()
 		if since.IsZero() {
 			since = time.Now()
 		}

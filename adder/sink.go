@@ -39,6 +39,7 @@ type sink struct {
 	bytes    int    // size of batch
 	fullAt   int    // the size at which it is sent
 	written  uint64 // total size of all batches
+	received uint64 // total size of the blocks passed to put
 	memory   *reservation
 	outputs  *outputs
 	meter    *meter // nil if the add is not charged to a namespace
@@ -53,6 +54,9 @@ type sink struct {
 
 	shards *shardWriter // if not nil, it gets the blocks, and the sink has no destinations
 	blocks uint64       // that it got
+
+	mayPinEarly bool  // see awaitNearby
+	relayBytes  int64 // the memory taken by reserveRelay
 
 	sent      retained
 	streaming bool        // a batch was sent and discarded
@@ -86,6 +90,7 @@ func (s *sink) put(ctx context.Context, c cid.Cid, data []byte) error {
 	if err := s.meter.add(ctx, c, data); err != nil {
 		return err
 	}
+	s.received += uint64(len(data))
 	if !s.plan.car { // the links of a small CAR may yet decide where it goes
 		if err := s.place(ctx); err != nil {
 			return err
@@ -122,7 +127,8 @@ func (s *sink) full() bool {
 // enqueue gives the current batch to a destination.
 func (s *sink) enqueue(ctx context.Context, t *target, last bool) error {
 	next := t.asker.offer(ctx, s.batch, s.full())
-	next.last = last
+	t.stored = make(chan struct{})
+	next.last, next.stored = last, t.stored
 	return s.await(ctx, t, &next, nil)
 }
 
@@ -177,6 +183,9 @@ func (s *sink) place(ctx context.Context) error {
 func (s *sink) allocate(ctx context.Context) (api.Placement, error) {
 	deps, params, options := &s.adder.deps, &s.plan.params, s.placementOptions()
 	ctx = affinity.With(ctx, s.affinity)
+	if may := deps.Peer.MayEstimate; may != nil && s.received <= smallAdd && !params.InShards() && may() {
+		ctx = affinity.WithEstimate(ctx)
+	}
 	if (params.Local || params.Near && len(s.affinity) == 0) && len(options.UserAllocations) == 0 {
 		options.UserAllocations = []peer.ID{deps.Self}
 	} else if s.base == nil {
@@ -221,6 +230,17 @@ func (s *sink) flush(ctx context.Context) error {
 // check drops failed destinations. It fails if the remaining ones and their possible replacements
 // are fewer than the pin's minimum replicas.
 func (s *sink) check(ctx context.Context) error {
+	s.removeFailed(ctx)
+	if len(s.targets) >= s.minimum || ctx.Err() == nil && s.replace(ctx) {
+		return nil
+	}
+	if ctx.Err() != nil {
+		return fmt.Errorf("send blocks: %w", context.Cause(ctx))
+	}
+	return s.tooFewError()
+}
+
+func (s *sink) removeFailed(ctx context.Context) {
 	s.targets = slices.DeleteFunc(s.targets, func(t *target) bool {
 		if !t.ended() {
 			return false
@@ -230,13 +250,6 @@ func (s *sink) check(ctx context.Context) error {
 		}
 		return t.err != nil
 	})
-	if len(s.targets) >= s.minimum || ctx.Err() == nil && s.replace(ctx) {
-		return nil
-	}
-	if ctx.Err() != nil {
-		return fmt.Errorf("send blocks: %w", context.Cause(ctx))
-	}
-	return s.tooFewError()
 }
 
 func (s *sink) diskFull() bool {
@@ -274,7 +287,8 @@ func failureRank(f failure) int {
 	return 1
 }
 
-// finish flushes every destination and returns the peers that hold every batch.
+// finish flushes every destination and returns the peers that hold every batch. If mayPinEarly is set, some may
+// still be writing, and the caller must call settle.
 func (s *sink) finish(ctx context.Context) ([]peer.ID, error) {
 	if s.plan.params.OnlyHash {
 		return nil, nil
@@ -295,7 +309,7 @@ func (s *sink) finish(ctx context.Context) ([]peer.ID, error) {
 	return s.holders(ctx)
 }
 
-// sendLast sends the last batch to the destinations that lack it, and waits for all.
+// sendLast sends the last batch to the destinations that lack it, and waits for those that the pin must follow.
 func (s *sink) sendLast(ctx context.Context) error {
 	for _, t := range slices.Clone(s.targets) {
 		if t.sealed {
@@ -309,12 +323,23 @@ func (s *sink) sendLast(ctx context.Context) error {
 		close(t.batches)
 		t.sealed = true
 	}
+	if early, err := s.awaitNearby(ctx); early || err != nil {
+		return err
+	}
+	if err := s.awaitAll(ctx); err != nil {
+		return err
+	}
+	return s.check(ctx)
+}
+
+// awaitAll waits until each destination has flushed, has failed or is dropped.
+func (s *sink) awaitAll(ctx context.Context) error {
 	for _, t := range slices.Clone(s.targets) {
 		if err := s.await(ctx, t, nil, nil); err != nil {
 			return err
 		}
 	}
-	return s.check(ctx)
+	return nil
 }
 
 func (s *sink) working() (ids []peer.ID) {
@@ -346,5 +371,6 @@ func (s *sink) close() (stored []peer.ID) {
 		}
 	}
 	s.targets = nil
+	s.releaseRelay()
 	return stored
 }

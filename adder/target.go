@@ -26,23 +26,28 @@ type target struct {
 	err     error               // valid after done; nil if the peer has every block
 	close   func() (broke bool) // closes a flushed destination
 
+	stored  chan struct{} // closed once the peer has written the batch that was queued last; only the sink uses the field
+	doubted *signal       // raised when the peer fails, or fails a probe
+
 	cancel       context.CancelCauseFunc
 	unresponsive chan silence // receives failed probes while the sink waits for this target
 	sealed       bool         // batches is closed
 }
 
 // openTarget starts a target, which first gets the missed batches. It ends when batches is closed, on
-// the first error, or when ctx is cancelled.
-func (a *Adder) openTarget(ctx context.Context, id peer.ID, missed [][]api.Block) *target {
-	t := &target{peer: id, missed: missed, batches: make(chan offer, a.queueLength()),
-		done: make(chan struct{}), unresponsive: make(chan silence)}
+// the first error, or when ctx is cancelled. from may be nil.
+func (a *Adder) openTarget(ctx context.Context, id peer.ID, missed [][]api.Block, from *relay) *target {
+	t := &target{peer: id, missed: missed, batches: make(chan offer, a.queueLength()+from.queueLength()),
+		done: make(chan struct{}), unresponsive: make(chan silence), doubted: newSignal()}
 	if a.deps.Reuse != nil && id != a.deps.Self {
-		t.asker = &asker{peer: a.deps.Reuse.At(id), leased: make(chan struct{}), lease: &t.lease}
+		t.asker = &asker{peer: a.deps.Reuse.At(id), leased: make(chan struct{}), lease: &t.lease, relay: from, distant: a.distant(id)}
 	}
 	ctx, t.cancel = context.WithCancelCause(t.lease.In(ctx))
 	go func() {
 		defer close(t.done)
-		t.err = t.run(ctx, a.deps.Open, a.config.StallTimeout)
+		if t.err = t.run(ctx, a.deps.Open, a.config.StallTimeout); t.err != nil {
+			t.doubted.raise()
+		}
 	}()
 	return t
 }

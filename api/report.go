@@ -83,6 +83,9 @@ type PeerReport struct {
 	// Notices lists further conditions that leave the cluster healthy. In Conditions, older versions would count
 	// them as problems.
 	Notices []Condition `json:",omitempty" codec:",omitempty"`
+	// Placing is a hash of the version and the settings by which the peer places new pins. It is 0 unless the peer
+	// is the leader, and from older versions.
+	Placing uint32 `json:"-" codec:",omitempty"`
 	// Has is the version of the leader's view that the peer has, so that the reply can omit what has not
 	// changed. It is nil from older versions, and in a PeerView.
 	Has *ViewVersion `json:",omitempty"`

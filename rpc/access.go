@@ -112,6 +112,7 @@ var accessRules = map[string]rule{
 	"Node.GetBlocks":            {roles: members, doc: "streams those of the requested blocks that the peer's node has"},
 	"Node.PutBlocks":            {roles: members, doc: "stores the blocks of an add and acknowledges them once they are on disk"},
 	"Reuse.Confirm":             {roles: members, doc: "reports whether the peer has hashed its copy of a pin that the caller is about to drop"},
+	"Reuse.Copy":                {roles: members, doc: "like Reuse.KeepFor, but fetches the blocks that the node lacks from another destination of the add"},
 	"Reuse.Has":                 {roles: members, doc: "reports which of some blocks the peer's node has"},
 	"Reuse.Keep":                {roles: members, doc: "Reuse.KeepFor for peers of earlier releases"},
 	"Reuse.KeepFor":             {roles: members, doc: "reports which blocks of an add the node has intact, and protects them from GC"},

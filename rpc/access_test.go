@@ -115,6 +115,8 @@ type stubReuse struct{}
 
 func (stubReuse) Confirm(context.Context, reuse.PinRevision) (bool, error) { return false, nil }
 
+func (stubReuse) Copy(context.Context, reuse.CopyRequest) ([]bool, error) { return nil, nil }
+
 func (stubReuse) Has(context.Context, []api.Cid) ([]bool, error)                 { return nil, nil }
 func (stubReuse) Keep(context.Context, writeowner.ID, []api.Cid) ([]bool, error) { return nil, nil }
 func (stubReuse) Survey(context.Context, reuse.Survey) iter.Seq2[reuse.Finding, error] {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -38,9 +39,32 @@ func (c *Client) OpenBlocks(ctx context.Context, to peer.ID) *BlockStream {
 		replies: make(chan Reply[uint64], window), done: make(chan struct{}), lease: writeowner.RemoteOf(ctx)}
 	go func() {
 		defer close(s.done)
-		s.err = c.transport.Stream(ctx, to, serviceNode, "PutBlocks", s.batches, s.replies)
+		arriving := make(chan Reply[uint64])
+		var passing sync.WaitGroup
+		passing.Go(func() { s.pass(ctx, arriving) })
+		s.err = c.transport.Stream(ctx, to, serviceNode, "PutBlocks", s.batches, arriving)
+		passing.Wait()
 	}()
 	return s
+}
+
+// pass queues the replies for the sender. It reports each to the lease at once, because a sender that has nothing
+// to send does not read them.
+func (s *BlockStream) pass(ctx context.Context, arriving <-chan Reply[uint64]) {
+	defer close(s.replies)
+	defer s.lease.End()
+	for reply := range arriving {
+		if reply.Err == nil {
+			if id := writeowner.ID(reply.Value); id >= writeowner.MinID {
+				s.lease.Set(id)
+			}
+			s.lease.Written()
+		}
+		select {
+		case s.replies <- reply:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // Put sends a batch of blocks without waiting for it to be stored, so an error may belong to an
@@ -116,6 +140,7 @@ func (s *BlockStream) send(batch api.BlockBatch) error {
 			return err
 		}
 	}
+	s.lease.Sent()
 	for {
 		select {
 		case s.batches <- batch:
@@ -152,9 +177,6 @@ func (s *BlockStream) acknowledge(reply Reply[uint64], ok bool) error {
 	}
 	if reply.Err != nil {
 		return s.fail(reply.Err)
-	}
-	if id := writeowner.ID(reply.Value); id >= writeowner.MinID {
-		s.lease.Set(id)
 	}
 	s.waiting--
 	return nil

@@ -33,6 +33,10 @@ func (c reuseClient) Keep(ctx context.Context, lease writeowner.ID, cids []api.C
 	return call[reuse.KeepRequest, []bool](ctx, c.client, c.to, serviceReuse, "KeepFor", reuse.KeepRequest{Lease: lease, Cids: cids})
 }
 
+func (c reuseClient) Copy(ctx context.Context, r reuse.CopyRequest) ([]bool, error) {
+	return call[reuse.CopyRequest, []bool](ctx, c.client, c.to, serviceReuse, "Copy", r)
+}
+
 func (c reuseClient) Survey(ctx context.Context, survey reuse.Survey) iter.Seq2[reuse.Finding, error] {
 	return frames(ctx, c.client, c.to, serviceReuse, "Survey", survey, longIdleTimeout, noSurvey)
 }
@@ -71,6 +75,13 @@ func (s *reuseService) KeepFor(ctx context.Context, r reuse.KeepRequest, out *Re
 		return out.set(nil, errNoReuse())
 	}
 	return out.set(s.handler.Keep(ofSender(ctx), r.Lease, r.Cids))
+}
+
+func (s *reuseService) Copy(ctx context.Context, r reuse.CopyRequest, out *Reply[[]bool]) error {
+	if s.handler == nil {
+		return out.set(nil, errNoReuse())
+	}
+	return out.set(s.handler.Copy(ofSender(ctx), r))
 }
 
 func (s *reuseService) Survey(ctx context.Context, in <-chan reuse.Survey, out chan<- Frame[reuse.Finding]) error {

@@ -86,6 +86,27 @@ func (c *Decider) decidePlacement(ctx context.Context, at peer.ID, options api.P
 	if err := c.applyDefaults(&options, api.Pin{}, c.deps.Wall()); err != nil {
 		return api.Placement{}, c.deps.Agreement.Certain(ctx, err)
 	}
+	return c.placeAdd(ctx, at, options)
+}
+
+// estimatePlacement is decidePlacement with a follower's view of the peers. It returns false if the leader must
+// decide: only the leader refuses an add, or gives it fewer peers than it asks for.
+func (c *Decider) estimatePlacement(ctx context.Context, at peer.ID, options api.PinOptions) (api.Placement, bool) {
+	if c.applyDefaults(&options, api.Pin{}, c.deps.Wall()) != nil {
+		return api.Placement{}, false
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	cancel() // do not wait for reports
+	placement, err := c.placeAdd(ctx, at, options)
+	wanted := options.ReplicationFactorMax
+	if wanted == api.Everywhere {
+		wanted = len(c.members())
+	}
+	return placement, err == nil && len(placement.Peers) >= wanted
+}
+
+// placeAdd chooses the destinations of an add whose options have their defaults.
+func (c *Decider) placeAdd(ctx context.Context, at peer.ID, options api.PinOptions) (api.Placement, error) {
 	if options.ReplicationFactorMin == api.Everywhere {
 		placement := api.Placement{Min: 1}
 		err := c.withPeers(ctx, func(peers *allocator.Peers) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/affinity"
 )
 
 // Remote calls the leader when it is another peer.
@@ -149,6 +150,11 @@ func (c *Pins) Allocate(ctx context.Context, options api.PinOptions) (api.Placem
 		var err error
 		if options, err = c.namespaceOptions(ctx, by, options); err != nil {
 			return api.Placement{}, err
+		}
+	}
+	if affinity.MayEstimate(ctx) {
+		if placement, ok := c.decider.estimatePlacement(ctx, c.self, options); ok {
+			return placement, nil
 		}
 	}
 	here := func(ctx context.Context, options api.PinOptions) (api.Placement, error) {

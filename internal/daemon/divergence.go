@@ -76,6 +76,9 @@ func (d *Daemon) report(ctx context.Context) api.PeerReport {
 	}
 	report.Rotations, report.Secret = d.secrets.Stored()
 	report.SwarmKey = d.swarmKey
+	if d.log.IsLeader() {
+		report.Placing = d.placing(&report)
+	}
 	report.Public, report.Notices = d.publicState()
 	report.Stalls = new(d.tracker.Stalls())
 	tracked := d.tracker.Stats()

@@ -419,7 +419,7 @@ func (d *Daemon) openAdder() (err error) {
 func (d *Daemon) newAdder(through adderseam.Cluster) *adder.Adder {
 	return adder.New(adder.Deps{
 		Self:       d.ID(),
-		Peer:       adderseam.Peer{Cluster: through, Scratch: d.scratch, Pinset: d.state},
+		Peer:       adderseam.Peer{Cluster: through, Scratch: d.scratch, Pinset: d.state, Location: d.locationOf, MayEstimate: d.mayEstimate},
 		Open:       d.openDestination,
 		Probe:      d.probe,
 		Lease:      d.node.Lease,

@@ -14,7 +14,8 @@ import (
 
 // reuseServer tells adds which blocks this peer has.
 func (d *Daemon) reuseServer() reuse.Server {
-	return reuse.Server{Node: d.node, Hashed: d.hasher.Confirm, Repair: d.repairCopy, Pinned: func(c cid.Cid) bool {
+	source := reuse.NewSource(d.remote.Blocks)
+	return reuse.Server{Node: d.node, Source: source, Hashed: d.hasher.Confirm, Repair: d.repairCopy, Pinned: func(c cid.Cid) bool {
 		for info, err := range d.tracker.StatusAll(api.StatusQuery{Cids: []api.Cid{api.NewCid(c)}}) {
 			return err == nil && info.Status == api.StatusPinned && info.Form == ""
 		}

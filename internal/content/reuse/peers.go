@@ -18,12 +18,13 @@ const locateTimeout = time.Second
 
 // Peer is the Server of some peer. One of an earlier release fails with api.CodeUnsupported.
 //
-// Keep and Survey protect blocks only under the lease of the caller's block stream. So the peer must
+// Keep, Copy and Survey protect blocks only under the lease of the caller's block stream. So the peer must
 // have acknowledged a batch before the call, and the result holds once it has flushed that same stream. The
 // call names that lease, or passes zero if the peer has not named it.
 type Peer interface {
 	Has(context.Context, []api.Cid) ([]bool, error)
 	Keep(context.Context, writeowner.ID, []api.Cid) ([]bool, error)
+	Copy(context.Context, CopyRequest) ([]bool, error)
 	Survey(context.Context, Survey) iter.Seq2[Finding, error]
 	Confirm(context.Context, PinRevision) (bool, error)
 }

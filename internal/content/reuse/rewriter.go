@@ -90,10 +90,15 @@ func (r *rewrite) add(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.blocks, r.bytes = append(r.blocks, block), r.bytes+len(data); r.bytes < rewriteBytes && len(r.blocks) < rewriteBlocks {
-		return block, nil
+	return block, r.put(ctx, block)
+}
+
+// put adds a block, and writes the batch if it is full.
+func (r *rewrite) put(ctx context.Context, block blocks.Block) error {
+	if r.blocks, r.bytes = append(r.blocks, block), r.bytes+len(block.RawData()); r.bytes < rewriteBytes && len(r.blocks) < rewriteBlocks {
+		return nil
 	}
-	return block, r.flush(ctx)
+	return r.flush(ctx)
 }
 
 func (r *rewrite) flush(ctx context.Context) error {

@@ -40,6 +40,8 @@ type Server struct {
 	Hashed func(context.Context, PinRevision) (bool, error)
 	// Repair, if set, gets each root whose verification finds blocks missing. This peer may have no such pin.
 	Repair func(cid.Cid)
+	// Source implements Copy. It may be nil.
+	Source *Source
 }
 
 // KeepRequest has the arguments of Peer.Keep.

@@ -18,3 +18,13 @@ func Of(ctx context.Context) []peer.ID {
 	peers, _ := ctx.Value(key{}).([]peer.ID)
 	return peers
 }
+
+type estimateKey struct{}
+
+// WithEstimate returns the context for a call of Allocate that a follower may answer from its own view of the peers.
+func WithEstimate(ctx context.Context) context.Context {
+	return context.WithValue(ctx, estimateKey{}, true)
+}
+
+// MayEstimate reports whether ctx comes from WithEstimate.
+func MayEstimate(ctx context.Context) bool { return ctx.Value(estimateKey{}) != nil }

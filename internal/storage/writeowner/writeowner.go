@@ -4,6 +4,8 @@ import (
 	"context"
 	"math"
 	"math/rand/v2"
+	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -66,8 +68,14 @@ func From(ctx context.Context) Owner {
 }
 
 // Remote receives the ID that another peer gives to the lease of one block stream. Without it, reused blocks count
-// for all streams from this peer.
-type Remote struct{ id atomic.Uint64 }
+// for all streams from this peer. It also tells when the peer has written batches under that lease.
+type Remote struct {
+	id atomic.Uint64
+
+	mu      sync.Mutex
+	unacked [][]chan<- struct{} // for each batch without a reply, the channels that the reply closes
+	ended   bool
+}
 
 type remoteKey struct{}
 
@@ -89,3 +97,46 @@ func (r *Remote) Set(id ID) { r.id.Store(uint64(id)) }
 
 // ID is zero until an empty batch has been drained, and for a peer of an earlier release.
 func (r *Remote) ID() ID { return ID(r.id.Load()) }
+
+// Sent records a batch, before its reply can arrive.
+func (r *Remote) Sent() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.ended {
+		r.unacked = append(r.unacked, nil)
+	}
+}
+
+// Written records the reply to the oldest batch that has none.
+func (r *Remote) Written() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.unacked) == 0 {
+		return
+	}
+	for _, written := range r.unacked[0] {
+		close(written)
+	}
+	r.unacked = r.unacked[1:]
+}
+
+// End records that no more replies will arrive.
+func (r *Remote) End() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, written := range slices.Concat(r.unacked...) {
+		close(written)
+	}
+	r.unacked, r.ended = nil, true
+}
+
+// Notify closes written once the peer has written the batches sent so far, or the stream has ended.
+func (r *Remote) Notify(written chan<- struct{}) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if last := len(r.unacked) - 1; last >= 0 {
+		r.unacked[last] = append(r.unacked[last], written)
+	} else {
+		close(written)
+	}
+}

@@ -29,6 +29,7 @@ var contextKeys = map[string]string{
 	"internal/observe/tracing/span.key":         "the request's current span",
 	"internal/operation.requestIDKey":           "the ID of a forwarded request",
 	"internal/p2p/swarm.dialKey":                "the secret for one dial, through libp2p",
+	"internal/replica/affinity.estimateKey":     "this allocation needs no call to the leader",
 	"internal/replica/affinity.key":             "the peers that one allocation prefers",
 	"internal/replica/earlystatus.callsKey":     "the calls to the holders that one status request has begun",
 	"internal/replica/watch.batchedKey":         "this status query is a poll",
