@@ -13,7 +13,19 @@ import (
 // limit. Each can grow to 16 MiB, which fills if its reader is slow. libp2p's own limits follow the machine's
 // memory, and lowering them would also refuse new streams.
 func NewBounded() network.Multiplexer {
-	return bounded{New(), share.NewBytes("memory for stream windows", debug.SetMemoryLimit(-1)/32)} // -1 only reads the limit
+	transport, limit := New(), debug.SetMemoryLimit(-1) // -1 only reads the limit
+	transport.InitialStreamWindowSize = initialWindow(limit)
+	return bounded{transport, share.NewBytes("memory for stream windows", limit/32)}
+}
+
+// initialWindow returns the first receive window of a stream: 1 MiB if the memory limit is at least 2 GiB, and
+// never less than yamux's 256 KiB.
+//
+// When go-yamux v5.1.0 doubles a window, it omits from its update the credit for the bytes just read. However
+// large the window gets, a sender therefore has only half of the first one to send while an update travels, and
+// then waits.
+func initialWindow(memoryLimit int64) uint32 {
+	return uint32(min(max(memoryLimit/2048, 256<<10), 1<<20))
 }
 
 type bounded struct {
