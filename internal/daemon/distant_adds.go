@@ -9,31 +9,21 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/spread"
 	"github.com/holdfast-ipfs/holdfast/internal/sickness"
 )
 
 // maxEstimateAge is the age of the leader's view up to which a follower places small adds by it.
 const maxEstimateAge = 3 * time.Second
 
-// locationOf returns a member's values for the tags of allocator.spread_by that are larger than its zone, and then its zone.
-func (d *Daemon) locationOf(id peer.ID) (domains []string) {
-	tags, spreadBy := d.opts.Config.Tags, d.opts.Config.SpreadBy
+// locationOf returns spread.Tags.Location of a member.
+func (d *Daemon) locationOf(id peer.ID) []string {
+	tags := d.opts.Config.Tags
 	if id != d.ID() {
 		view, _ := d.monitor.Lookup(id)
 		tags = view.Report.Tags
 	}
-	zone := blocktransfer.ZoneOf(tags, spreadBy)
-	if zone.Value == "" {
-		return nil
-	}
-	for _, tag := range spreadBy {
-		if tag == zone.Tag || tag == "rack" || tag == "host" {
-			break
-		}
-		domains = append(domains, tags[tag])
-	}
-	return append(domains, zone.Value)
+	return spread.Tags(d.opts.Config.SpreadBy).Location(tags)
 }
 
 // mayEstimate reports whether this peer should choose the destinations of a small add, and so save the round trip to

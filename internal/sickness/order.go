@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/internal/replica/spread"
 )
 
 // latencyMargin is how much a round trip must exceed one and a half times another to count as longer. It keeps the
@@ -22,18 +24,10 @@ type location struct {
 	nearby    func() []peer.ID
 }
 
-// UseTags makes Order prefer the members that share more of this peer's failure domains. spreadBy names their tags,
-// largest first. The tag zone always counts: if it is not named, it comes before rack and host. It takes effect
-// with the next Update.
-func (t *Table) UseTags(tags map[string]string, spreadBy []string) {
-	levels := slices.Clone(spreadBy)
-	if !slices.Contains(levels, "zone") {
-		at := slices.IndexFunc(levels, func(tag string) bool { return tag == "rack" || tag == "host" })
-		if at < 0 {
-			at = len(levels)
-		}
-		levels = slices.Insert(levels, at, "zone")
-	}
+// UseTags makes Order prefer the members that share more of this peer's failure domains. It takes effect with the
+// next Update.
+func (t *Table) UseTags(tags map[string]string, spreadBy spread.Tags) {
+	levels := spreadBy.WithZone()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.location.tags, t.location.levels = tags, slices.DeleteFunc(levels, func(tag string) bool { return tags[tag] == "" })

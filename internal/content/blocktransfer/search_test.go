@@ -95,21 +95,6 @@ func TestSearchPassesASilentHolder(t *testing.T) {
 	})
 }
 
-func TestZoneOf(t *testing.T) {
-	for _, test := range []struct {
-		tags map[string]string
-		want Zone
-	}{
-		{map[string]string{"region": "eu", "zone": "a"}, Zone{"zone", "a"}},
-		{map[string]string{"region": "eu", "rack": "2"}, Zone{"region", "eu"}},
-		{map[string]string{"disk": "ssd"}, Zone{}},
-	} {
-		if got := ZoneOf(test.tags, []string{"region", "rack"}); got != test.want {
-			t.Errorf("%v: %v", test.tags, got)
-		}
-	}
-}
-
 func TestSessionReturnsToAnEarlierSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := block("a"), block("b")

@@ -9,6 +9,31 @@ import (
 // Tags names the peer tags that define failure domains, largest first.
 type Tags []string
 
+// WithZone returns the tags by which the distance between peers is judged. The tag zone always counts: if it is
+// missing, it comes before rack and host.
+func (t Tags) WithZone() Tags {
+	if slices.Contains(t, "zone") {
+		return slices.Clone(t)
+	}
+	at := slices.IndexFunc(t, func(tag string) bool { return tag == "rack" || tag == "host" })
+	if at < 0 {
+		at = len(t)
+	}
+	return slices.Insert(slices.Clone(t), at, "zone")
+}
+
+// Location returns a peer's values from the largest tag down to its zone, or nil if it has none of them.
+func (t Tags) Location(tags map[string]string) (values []string) {
+	levels := t.WithZone()
+	for _, tag := range levels[:slices.Index(levels, "zone")+1] {
+		values = append(values, tags[tag])
+	}
+	if !slices.ContainsFunc(values, func(value string) bool { return value != "" }) {
+		return nil
+	}
+	return values
+}
+
 // Domains assigns peers, which it knows by their index, to nested failure domains.
 type Domains struct {
 	Tags  Tags // one per level
