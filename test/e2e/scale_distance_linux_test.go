@@ -20,13 +20,14 @@ import (
 )
 
 const (
-	distanceRounds   = 7        // of small requests
+	distanceRounds   = 7 // of small requests
+	transferRounds   = 3
 	distanceFileSize = 48 << 20 // of transfers whose rate is measured
 	smallFileSize    = 4 << 10
 )
 
 // BenchmarkDistance measures requests between zones that are 80 ms apart, with the baseline release and with this tree.
-// Times are medians in round trips, and rates are relative to a new TCP connection over the same link. Run it with
+// Times are medians in round trips, and rates are relative to plain TCP over the same links. Run it with
 // -benchtime 1x.
 func BenchmarkDistance(b *testing.B) {
 	three, six := fixture.InZones(1, "a", "b", "c"), fixture.InZones(2, "a", "b", "c")
@@ -164,19 +165,28 @@ func (d *distance) reportRoundTrips(name string, took time.Duration) {
 	d.b.ReportMetric(float64(took)/float64(2*regionLink.Delay), name+"-rtt")
 }
 
-// plainTCP returns how long a new connection takes to carry some bytes from the follower to the leader.
-func (d *distance) plainTCP(size int64) time.Duration {
-	listener := d.leader.Listen()
-	defer listener.Close()
-	out, in, err := connectTo(d.b.Context(), d.follower.Machine, d.leader.IP, listener)
-	d.must(err)
-	defer in.Close()
-	var transfer errgroup.Group
-	begun := time.Now()
-	transfer.Go(func() error { defer out.Close(); _, err := io.Copy(out, numberedNoise(0, size)); return err })
-	transfer.Go(func() error { _, err := io.Copy(io.Discard, in); return err })
-	d.must(transfer.Wait())
-	return time.Since(begun)
+// plainTCP returns the median time in which some bytes get from the follower to each of the peers at once. As
+// between peers, all rounds use the same connections, so each begins with what TCP has learnt in the last.
+func (d *distance) plainTCP(size int64, to ...*fixture.Peer) time.Duration {
+	var transfers []func() error
+	for _, p := range to {
+		listener := p.Listen()
+		defer listener.Close()
+		out, in, err := connectTo(d.b.Context(), d.follower.Machine, p.IP, listener)
+		d.must(err)
+		defer out.Close()
+		defer in.Close()
+		transfers = append(transfers,
+			func() error { _, err := io.Copy(out, numberedNoise(0, size)); return err },
+			func() error { _, err := io.CopyN(io.Discard, in, size); return err })
+	}
+	return d.medianTime(transferRounds, func(int) {
+		var running errgroup.Group
+		for _, transfer := range transfers {
+			running.Go(transfer)
+		}
+		d.must(running.Wait())
+	})
 }
 
 // crossings returns the bytes that crossed between zones during some work, as a multiple of size.
@@ -188,6 +198,8 @@ func (d *distance) crossings(size int64, work func()) float64 {
 
 func (d *distance) smallRequests() {
 	var root api.Cid
+	d.addFile(d.leader, smallFileSize, d.Peers...) // opens the transfer connections
+	d.addFile(d.follower, smallFileSize, d.Peers...)
 	d.reportRoundTrips("add-leader", d.medianTime(distanceRounds, func(int) { d.addFile(d.leader, smallFileSize) }))
 	d.reportRoundTrips("add", d.medianTime(distanceRounds, func(int) { root = d.addFile(d.follower, smallFileSize) }))
 	d.reportRoundTrips("status", d.medianTime(distanceRounds, func(int) {
@@ -205,15 +217,21 @@ func (d *distance) directories() {
 		path         string
 		files        int64
 	}{
-		{"file", http.MethodGet, 8080, "/ipfs/%s/7", 1},
-		{"file-rest", http.MethodGet, 9094, "/content/file/ipfs/%s/7", 1},
+		{"file", http.MethodGet, 8080, "/ipfs/%s/dir/7", 1},
+		{"file-rest", http.MethodGet, 9094, "/content/file/ipfs/%s/dir/7", 1},
 		{"tar", http.MethodGet, 8080, "/ipfs/%s?format=tar", files},
 		{"tar-proxy", http.MethodPost, 9095, "/api/v0/get?arg=%s", files},
 		{"tar-rest", http.MethodGet, 9094, "/content/tar/ipfs/%s", files},
 	} {
 		var roots [rounds]api.Cid
 		for i := range roots {
-			roots[i] = d.addDirectory(d.writeDirectory(files), d.farPeers()...)
+			dir := d.writeDirectory(files)
+			if read.files == 1 {
+				parent := d.b.TempDir()
+				d.must(os.Rename(dir, filepath.Join(parent, "dir")))
+				dir = parent
+			}
+			roots[i] = d.addDirectory(dir, d.farPeers()...)
 		}
 		d.reportRoundTrips(read.name, d.medianTime(rounds, func(i int) {
 			d.must(d.get(d.follower, read.method, read.port, fmt.Sprintf(read.path, roots[i]), read.files*smallFileSize))
@@ -222,17 +240,17 @@ func (d *distance) directories() {
 	dirs := []string{d.writeDirectory(many), d.writeDirectory(many), d.writeDirectory(many)}
 	took := d.medianTime(len(dirs), func(i int) { d.addDirectory(dirs[i]) })
 	d.b.ReportMetric(took.Seconds(), "add-1000-s")
-	d.reportRoundTrips("add-1000-beyond-tcp", took-d.plainTCP(many*smallFileSize))
+	d.reportRoundTrips("add-1000-beyond-tcp", took-d.plainTCP(many*smallFileSize, d.leader))
 }
 
 func (d *distance) largeFiles() {
-	var roots [3]api.Cid
-	tcp := d.plainTCP(distanceFileSize).Seconds()
-	d.b.ReportMetric(8*distanceFileSize/tcp/1e6, "tcp-Mbit/s")
+	var roots [transferRounds]api.Cid
+	toBoth, toOne := d.plainTCP(distanceFileSize, d.farPeers()...), d.plainTCP(distanceFileSize, d.leader)
+	d.b.ReportMetric(8*distanceFileSize/toOne.Seconds()/1e6, "tcp-Mbit/s")
 	add := d.medianTime(len(roots), func(i int) { roots[i] = d.addFile(d.follower, distanceFileSize, d.farPeers()...) })
-	d.b.ReportMetric(tcp/add.Seconds(), "add/tcp")
+	d.b.ReportMetric(float64(toBoth)/float64(add), "add/tcp")
 	read := d.medianTime(len(roots), func(i int) { d.must(d.fromGateway(d.follower, roots[i].String(), distanceFileSize)) })
-	d.b.ReportMetric(tcp/read.Seconds(), "read/tcp")
+	d.b.ReportMetric(float64(toOne)/float64(read), "read/tcp")
 }
 
 // farHolders adds a file with two holders in each of the two other zones.
