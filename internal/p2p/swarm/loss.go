@@ -47,16 +47,18 @@ type lossMeter struct {
 	roundTrips map[peer.ID]time.Duration
 }
 
-// track measures a connection until forget. It ignores one that has no socket of its own, such as a relayed one.
-func (m *lossMeter) track(c *secureConn, bare net.Conn) {
-	tcp, ok := bare.(syscall.Conn)
-	if !ok {
-		return
+// socketOf returns nil for a connection that has no socket of its own, such as a relayed one.
+func socketOf(bare net.Conn) syscall.RawConn {
+	if tcp, ok := bare.(syscall.Conn); ok {
+		if raw, err := tcp.SyscallConn(); err == nil {
+			return raw
+		}
 	}
-	raw, err := tcp.SyscallConn()
-	if err != nil {
-		return
-	}
+	return nil
+}
+
+// track measures a connection until forget.
+func (m *lossMeter) track(c *secureConn, raw syscall.RawConn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.sockets == nil {

@@ -20,7 +20,7 @@ func TestRoundTripOutlastsTheConnection(t *testing.T) {
 	defer conn.Close()
 	book, secure := &AddressBook{liveness: responsive()}, &secureConn{other: "a"}
 	meter := &book.signs.loss
-	meter.track(secure, conn)
+	meter.track(secure, socketOf(conn))
 	meter.sample([]peer.ID{"a", "b"}, false)
 	meter.forget(secure)
 	if meter.sample([]peer.ID{"a", "b"}, false); book.RoundTrip("a") <= 0 || book.RoundTrip("b") != 0 {

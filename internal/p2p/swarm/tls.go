@@ -112,8 +112,9 @@ func (t *timelessTLS) secure(ctx context.Context, raw net.Conn, other peer.ID, s
 		}
 	}
 	secured := &secureConn{Conn: conn, below: below, self: t.self, other: id, key: key, state: state, signs: t.signs}
-	if t.signs != nil {
-		t.signs.loss.track(secured, below.bare)
+	if socket := socketOf(below.bare); socket != nil && t.signs != nil {
+		paceIfDistant(socket)
+		t.signs.loss.track(secured, socket)
 	}
 	return secured, nil
 }
