@@ -43,6 +43,17 @@ type slot struct {
 
 func (s *slot) weight() int { return entryOverhead + cap(s.block.RawData()) }
 
+// await reports whether the slot's fetch has ended within maxSilence. One that gets other blocks first may take longer.
+func (s *slot) await(ctx context.Context) bool {
+	select {
+	case <-s.done:
+		return true
+	case <-ctx.Done():
+	case <-time.After(maxSilence):
+	}
+	return false
+}
+
 // enter counts a request as a reader of root until leave is called.
 func (s *shared) enter(root cid.Cid) (leave func()) {
 	s.mu.Lock()
@@ -177,12 +188,12 @@ func (s *shared) read(ctx context.Context, root cid.Cid, wanted []cid.Cid, fetch
 			if len(missing) == 0 {
 				return nil
 			}
-			select {
-			case <-other.done:
-			case <-ctx.Done():
-			}
+			ended := other.await(ctx)
 			if ctx.Err() != nil { // a denylist may have ended the request
 				return ctx.Err()
+			} else if !ended {
+				left, failed = true, true
+				break
 			} else if other.block != nil {
 				take(other.block)
 			} else {

@@ -148,3 +148,17 @@ func TestRecentBlocksAreBounded(t *testing.T) {
 		}
 	})
 }
+
+// A request for the last block of another's long fetch would reach its own timeout first.
+func TestSharedFetchIsNotAwaitedForLong(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, c, began := newSlowMembers(1500, 10), NewCache(1<<20), time.Now()
+		var long sync.WaitGroup
+		defer long.Wait()
+		long.Go(func() { countBlocks(t.Context(), c, m.read, m.ids) })
+		synctest.Wait()
+		if got := countBlocks(t.Context(), c, m.read, m.ids[len(m.ids)-1:]); got != 1 || time.Since(began) > maxSilence+perBlock {
+			t.Errorf("%d blocks after %s", got, time.Since(began))
+		}
+	})
+}
