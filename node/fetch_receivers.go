@@ -78,7 +78,8 @@ func (wants rootWants) byHolders(n *Node) map[string]*rootRequest {
 			key += string(holder.ID)
 		}
 		if requests[key] == nil {
-			requests[key] = &rootRequest{source: n.members.Source(receiver, idsOf(w.holders), n.peers.memberIDs(), false)}
+			allowSlow := receiver != "" // it may be the only member that has the roots
+			requests[key] = &rootRequest{source: n.members.Source(receiver, idsOf(w.holders), n.peers.memberIDs(), allowSlow)}
 		}
 		requests[key].cids = append(requests[key].cids, w.cid)
 		requests[key].stored = requests[key].stored || !w.recent

@@ -62,7 +62,7 @@ func (t *Table) hung(ctx context.Context, id peer.ID) error {
 		return err
 	}
 	t.mu.Lock()
-	probe, unresponsive := t.probe, t.unresponsive
+	id, probe, unresponsive := t.member(id), t.probe, t.unresponsive
 	t.mu.Unlock()
 	if probe != nil && probe(ctx, id) != nil && unresponsive != nil && unresponsive(id) {
 		return api.Errorf(api.CodeUnavailable, "the peer does not answer pings")

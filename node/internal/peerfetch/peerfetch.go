@@ -308,6 +308,11 @@ func (s *Source) request(parent context.Context, l *candidate, at *link, wanted 
 	out chan<- blocks.Block) (received map[cid.Cid]bool, failed bool) {
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
+	if l.lead > 0 { // a farther member can take over
+		var stop func()
+		ctx, stop = s.members.health.Watch(ctx, l.node)
+		defer stop()
+	}
 	slow := time.AfterFunc(blockTimeout, cancel)
 	defer slow.Stop()
 	defer s.members.beginRequest(at)()
