@@ -108,7 +108,7 @@ func (p *pacer) holdVoterHeartbeat(id raft.ServerID) {
 }
 
 // holdEmpty blocks a request that would tell a settled voter nothing, and reports whether to leave it out. That is
-// so if the hold ends early: the request is then out of date, and Raft builds another.
+// so if the log has grown meanwhile, and Raft then builds another. After a failed heartbeat it tests the pipeline.
 func (p *pacer) holdEmpty(id raft.ServerID, request *raft.AppendEntriesRequest) (omit bool) {
 	if len(request.Entries) > 0 {
 		return false
@@ -121,7 +121,10 @@ func (p *pacer) holdEmpty(id raft.ServerID, request *raft.AppendEntriesRequest) 
 		return false
 	}
 	probe := time.Now().Add(settledProbe)
-	return !p.holdSettled(id, func(*lane) time.Time { return probe })
+	p.holdSettled(id, func(*lane) time.Time { return probe })
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.end.index != request.PrevLogEntry
 }
 
 // settledMark begins the sender's address in the response of a settled voter, and its HeartbeatTimeout follows as a
