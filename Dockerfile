@@ -30,9 +30,8 @@ USER 65532:65532
 VOLUME /data
 # REST API, IPFS proxy, cluster swarm, Pinning Service API, gateway, IPFS swarm
 EXPOSE 9094 9095 9096 9097 8080 4001/tcp 4001/udp
-# A check costs as much CPU time as several seconds of an idle peer, so it is rare. Recent engines check every
-# 5 s during the start period.
-HEALTHCHECK --interval=30s --timeout=5s --start-period=60s --retries=2 CMD ["cluster-service", "health", "ready"]
+# A check costs as much CPU time as several seconds of an idle peer. A longer interval would delay "up --wait".
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["cluster-service", "health", "ready"]
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["cluster-service"]
 CMD ["daemon"]
