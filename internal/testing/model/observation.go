@@ -36,7 +36,8 @@ type account struct {
 // itemView is what a namespace sees of an item.
 type itemView struct {
 	listed   string // its pin and its entries in the trash
-	pinned   bool   // the status on every holder, unless a lost peer of its code may show on one
+	pinned   bool   // the status on every holder
+	degraded bool   // a lost peer of its code may show on a holder, so a later run need not be pinned
 	survives int
 	status   string // for a failure; it is not compared
 }
@@ -171,7 +172,7 @@ func (r *run) view(id claimID, l listing) (v itemView) {
 		if c := r.claims[own]; r.hasStatus(own, c) { // it may have been completed since the last check
 			rep := r.report(own)
 			v.status = rep.text
-			v.pinned, v.survives = rep.pinned && !r.lacksPeersFor(c.forms), max(v.survives, min(rep.survives, c.survives))
+			v.pinned, v.degraded, v.survives = rep.pinned, r.lacksPeersFor(c.forms), max(v.survives, min(rep.survives, c.survives))
 		}
 	}
 	return v
@@ -188,7 +189,7 @@ func (r *run) checkSame(got, want observation) *Failure {
 	for _, id := range slices.SortedFunc(maps.Keys(want.items), compareIDs) {
 		g, w := got.items[id], want.items[id]
 		hasStatus := !r.exists(func(own claimID, c claim) bool { return pinsOf(id.namespace, id.item)(own, c) && !r.hasStatus(own, c) })
-		if !want.unsure[id] && (g.listed != w.listed || hasStatus && (w.pinned && !g.pinned || g.survives < w.survives)) {
+		if !want.unsure[id] && (g.listed != w.listed || hasStatus && (w.pinned && !w.degraded && !g.pinned || g.survives < w.survives)) {
 			return r.failure(Different, id, "%s is %+v, and in the first run %+v", id, g, w)
 		}
 	}
