@@ -13,7 +13,7 @@ RUN --mount=type=cache,target=/go/pkg/mod go mod download
 COPY . .
 ARG COMMIT=unknown
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
-    go build -trimpath -gcflags=all=-dwarf=false -ldflags "-s -w -X github.com/holdfast-ipfs/holdfast/internal/version.stamp=${COMMIT}" -o /out/bin/ ./cluster-service ./cluster-ctl
+    go build -trimpath -gcflags=all=-dwarf=false -ldflags "-s -w -X github.com/holdfast-ipfs/holdfast/internal/version.stamp=${COMMIT}" -o /out/bin/ ./cluster-service ./cluster-ctl ./internal/daemon/admin/healthcheck
 # A new volume gets the owner and mode of its mount point.
 RUN mkdir -p /out/data /out/secrets && chmod 0700 /out/data /out/secrets
 # 'state import -' and 'dev' write temporary files.
@@ -30,8 +30,8 @@ USER 65532:65532
 VOLUME /data
 # REST API, IPFS proxy, cluster swarm, Pinning Service API, gateway, IPFS swarm
 EXPOSE 9094 9095 9096 9097 8080 4001/tcp 4001/udp
-# A check costs as much CPU time as several seconds of an idle peer. A longer interval would delay "up --wait".
-HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["cluster-service", "health", "ready"]
+# The same as "cluster-service health ready", with a tenth of the CPU time while the peer is ready.
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["healthcheck"]
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["cluster-service"]
 CMD ["daemon"]

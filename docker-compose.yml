@@ -45,7 +45,7 @@ x-peer: &peer
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   mem_limit: ${HOLDFAST_MEMORY:-2g} # the peer keeps its heap within this limit
-  pids_limit: 4096 # the health check is in the image: "cluster-service health ready"
+  pids_limit: 4096 # the health check is in the image, and equals "cluster-service health ready"
   logging: { driver: json-file, options: { max-size: 10m, max-file: "5" } }
 
 services:

@@ -235,7 +235,7 @@ func TestImageHealthCheck(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := `CMD ["cluster-service", "health", "ready"]`; !strings.Contains(string(data), want) {
+	if want := `CMD ["healthcheck"]`; !strings.Contains(string(data), want) {
 		t.Errorf("the health check is not %s", want)
 	}
 }

@@ -5,6 +5,7 @@ package e2e
 import (
 	"flag"
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -25,8 +26,9 @@ func BenchmarkIdleZones(b *testing.B) {
 	}{{2, "1s"}, {2, "300ms"}, {8, "1s"}} {
 		b.Run(fmt.Sprintf("peers=%d/heartbeat=%s", 3*c.perZone, c.heartbeat), func(b *testing.B) {
 			paired(b, func(b *testing.B, program string) {
+				check := imageCheck{[]string{"cluster-service", "health", "ready"}, 5 * time.Second} // that of the releases
 				if program == "" {
-					program = serviceBin
+					program, check = serviceBin, buildImageCheck(b)
 				}
 				d := fixture.Start(b, fixture.Options{Bin: filepath.Dir(program), Dir: workDir(b), Bare: true, Link: regionLink,
 					Sites: fixture.InZones(c.perZone, "a", "b", "c"), Env: []string{"CLUSTER_RAFT_HEARTBEAT_TIMEOUT=" + c.heartbeat}})
@@ -35,13 +37,29 @@ func BenchmarkIdleZones(b *testing.B) {
 					settle = 2 * time.Minute
 				}
 				pause(b.Context(), settle)
-				measureIdleZones(b, d)
+				measureIdleZones(b, d, check)
 			})
 		})
 	}
 }
 
-func measureIdleZones(b *testing.B, d *fixture.Deployment) {
+// imageCheck is the HEALTHCHECK of a Dockerfile.
+type imageCheck struct {
+	command  []string
+	interval time.Duration
+}
+
+func buildImageCheck(b *testing.B) imageCheck {
+	program := filepath.Join(b.TempDir(), "healthcheck")
+	build := exec.CommandContext(b.Context(), "go", "build", "-o", program, "./internal/daemon/admin/healthcheck")
+	build.Dir = repoRoot
+	if out, err := build.CombinedOutput(); err != nil {
+		b.Fatalf("build the health check: %v\n%s", err, out)
+	}
+	return imageCheck{[]string{program}, 10 * time.Second}
+}
+
+func measureIdleZones(b *testing.B, d *fixture.Deployment, image imageCheck) {
 	leader := d.Leader()
 	all, leaders, bytes, began := exactCPUTime(b, d.Peers...), exactCPUTime(b, leader), d.BytesBetweenZones(), time.Now()
 	pause(b.Context(), *idlePeriod)
@@ -53,13 +71,14 @@ func measureIdleZones(b *testing.B, d *fixture.Deployment) {
 	const checks = 5
 	var checking time.Duration
 	for range checks {
-		check := leader.Command(b.Context(), "cluster-service", "health", "ready")
+		check := leader.Command(b.Context(), image.command[0], image.command[1:]...)
 		if out, err := check.CombinedOutput(); err != nil {
 			b.Fatalf("health ready: %v: %s", err, out)
 		}
 		checking += check.ProcessState.UserTime() + check.ProcessState.SystemTime()
 	}
 	b.ReportMetric(checking.Seconds()*1000/checks, "ms/check")
+	b.ReportMetric(100*checking.Seconds()/checks/image.interval.Seconds(), "%core/check")
 	b.ReportMetric(0, "ns/op")
 }
 
