@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -61,7 +62,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 				}
 			})
 		}
-		wait := pollInterval
+		wait := backoff.UntilPoll(pollInterval)
 		if known && leader != m.cfg.Self && leaderChanged != nil && now.Before(due) {
 			wait = due.Sub(now) // a follower has no timeouts to check
 		}

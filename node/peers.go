@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
 )
@@ -163,7 +164,7 @@ func (p *peerManager) run(ctx context.Context, o *openNode) {
 	defer links.dials.Wait()
 	save := p.loadUnannounced(ctx, o)
 	defer save()
-	redial := time.Tick(redialInterval)
+	redial := time.NewTimer(redialInterval)
 	configured, _ := p.config.peeringPeers() // validated by New
 	for _, info := range configured {
 		exemptFromFilters(o.core.Filters, info)
@@ -183,7 +184,8 @@ func (p *peerManager) run(ctx context.Context, o *openNode) {
 		case <-p.changed:
 			links.update()
 		case <-p.demand.added:
-		case <-redial:
+		case <-redial.C:
+			redial.Reset(backoff.UntilPoll(redialInterval))
 			p.demand.add(p.dependentIDs())
 			p.closeUnadmitted(o)
 			links.closeIdle()

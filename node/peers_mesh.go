@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// checkInterval is the time between pings to the members that the node needs.
+	// checkInterval is the time between pings to the members in demand. Other neighbours get every second one.
 	checkInterval = 5 * time.Second
 	// dialJitter keeps two nodes that dial each other from doing so at the same moment every time.
 	dialJitter = 300 * time.Millisecond
@@ -71,11 +71,11 @@ func (l *memberLinks) runMesh(ctx context.Context) {
 			l.peers.logger.Error("members behind NAT may not reach this IPFS node", "err", err)
 		}
 	})
-	for backoff.Sleep(ctx, checkInterval) {
+	for round := 0; backoff.Poll(ctx, checkInterval); round++ {
 		members, neighbours := l.peers.topology()
 		needed := l.peers.demand.current(l.peers.idleTimeout)
 		for id := range members {
-			if neighbours[id] || needed[id] != nil {
+			if neighbours[id] && round%2 == 0 || needed[id] != nil {
 				l.dials.Go(func() { l.open.mesh.Check(ctx, id) })
 			}
 		}

@@ -72,7 +72,7 @@ func (o *Observer) Run(ctx context.Context) {
 	for _, r := range o.Repairs() {
 		o.repairs[r.Reason] = &repairState{reported: r.Moved, moved: r.Moved, inherited: true}
 	}
-	for backoff.Sleep(ctx, observeInterval) {
+	for backoff.Poll(ctx, observeInterval) {
 		err := o.round(ctx)
 		worker.Report(ctx, err)
 		if err != nil {

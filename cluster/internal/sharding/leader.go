@@ -82,7 +82,7 @@ func (l *Leader) Run(ctx context.Context) {
 
 // inRounds repeats round, which must read nothing while the cluster is idle.
 func inRounds(ctx context.Context, round func(context.Context) error) {
-	for pause := roundInterval; backoff.Sleep(ctx, pause); {
+	for pause := roundInterval; backoff.Poll(ctx, pause); {
 		start := time.Now()
 		worker.Report(ctx, round(ctx))
 		pause = min(max(roundInterval, idleFactor*time.Since(start)), maxPause)

@@ -34,7 +34,7 @@ const (
 // that a mistaken 'recover' on one member cannot permanently remove peers of a live quorum.
 func (m *Membership) WatchStatus(ctx context.Context, pinset Pinset, others Others) error {
 	every, last := statusInterval, time.Now()
-	for backoff.Sleep(ctx, statusInterval) {
+	for backoff.Poll(ctx, statusInterval) {
 		if others.HasLeader() {
 			m.setOutside(nil)
 			worker.Report(ctx, nil)

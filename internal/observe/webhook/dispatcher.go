@@ -114,7 +114,7 @@ func (d *Dispatcher) Lead(ctx context.Context) {
 			d.deps.Logger.Error("cannot read the webhooks; will retry", "err", err)
 			pause = readRetry
 		}
-		if !backoff.Sleep(ctx, pause) {
+		if !backoff.Poll(ctx, pause) {
 			return
 		}
 		d.commit(ctx, round%skipCommits == 0)

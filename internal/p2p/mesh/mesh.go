@@ -13,6 +13,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // pollInterval is how often the machine's addresses and the membership of connected peers are read.
@@ -63,12 +65,13 @@ func (m *Mesh) Run(ctx context.Context) error {
 	m.Host.Network().Notify(events)
 	defer m.Host.Network().StopNotify(events)
 	m.followInterfaces(ctx)
-	maintained, poll := map[network.Conn]context.CancelFunc{}, time.Tick(pollInterval)
+	maintained, poll := map[network.Conn]context.CancelFunc{}, time.NewTimer(pollInterval)
 	for {
 		m.followConns(ctx, maintained)
 		select {
 		case <-changed:
-		case <-poll:
+		case <-poll.C:
+			poll.Reset(backoff.UntilPoll(pollInterval))
 			m.followInterfaces(ctx)
 		case <-ctx.Done():
 			return nil

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -48,8 +49,6 @@ type Updater struct {
 
 // Run calls SetPeers whenever the members' IPFS nodes or their addresses change, until ctx is done.
 func (u Updater) Run(ctx context.Context) error {
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
 	var last memberNodes // nil until the first call of SetPeers
 	nodes, err := loadMemberNodes(u.Dir)
 	if err != nil {
@@ -79,7 +78,7 @@ func (u Updater) Run(ctx context.Context) error {
 		worker.Report(ctx, err)
 		select {
 		case <-changed:
-		case <-ticker.C:
+		case <-time.After(backoff.UntilPoll(pollInterval)):
 		case <-ctx.Done():
 			return nil
 		}

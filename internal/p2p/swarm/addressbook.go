@@ -140,7 +140,7 @@ func (b *AddressBook) Run(ctx context.Context) error {
 			})
 		}
 		worker.Report(ctx, nil)
-		if !backoff.Sleep(ctx, addressInterval) {
+		if !backoff.Poll(ctx, addressInterval) {
 			return nil
 		}
 	}

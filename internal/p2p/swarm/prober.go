@@ -133,8 +133,10 @@ func (p *Prober) Run(ctx context.Context) error {
 			}
 		}
 		worker.Report(ctx, nil)
-		if !all || p.rest == nil || !p.rest(ctx, watched) {
-			backoff.Sleep(ctx, probeInterval)
+		if !all {
+			backoff.Sleep(ctx, probeInterval) // in full, because each refusal counts as that long
+		} else if p.rest == nil || !p.rest(ctx, watched) {
+			backoff.Poll(ctx, probeInterval)
 		}
 	}
 	return nil

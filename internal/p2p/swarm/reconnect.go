@@ -80,7 +80,7 @@ func (b *AddressBook) Reconnect(ctx context.Context) error {
 	m := b.reconnector.mesh
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.Go(func() error { return m.Run(ctx) })
-	for backoff.Sleep(ctx, addressInterval) {
+	for backoff.Poll(ctx, addressInterval) {
 		for _, id := range m.Host.Network().Peers() {
 			if (b.Unresponsive(id) || b.reconnector.mayBeCut(id)) && m.Member(id) {
 				tasks.Go(func() error { m.Check(ctx, id); return nil })

@@ -139,7 +139,7 @@ func (c *Checker) Run(ctx context.Context) error {
 			return err
 		}
 		worker.Report(ctx, nil)
-		if !backoff.Sleep(ctx, compareInterval) {
+		if !backoff.Poll(ctx, compareInterval) {
 			return nil
 		}
 	}

@@ -93,7 +93,7 @@ func (s *stallSurvey) run(ctx context.Context) {
 	defer calls.Wait()
 	first := s.deps.Pinset.Applied()
 	applied := [3]uint64{first, first} // in this round and the two before
-	for pause := 2 * surveyInterval; backoff.Sleep(ctx, pause); pause = surveyInterval {
+	for pause := 2 * surveyInterval; backoff.Poll(ctx, pause); pause = surveyInterval {
 		applied = [...]uint64{s.deps.Pinset.Applied(), applied[0], applied[1]}
 		members, views, settled := s.deps.Peers.Members(), viewsOf(s.deps.Peers), applied[2]
 		s.mu.Lock()

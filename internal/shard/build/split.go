@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/decode"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -64,7 +65,7 @@ func (b *Builder) Run(ctx context.Context) {
 			took := min(time.Since(schedule[pin.Cid].due), maxRetry)
 			pause := min(max(2*schedule[pin.Cid].pause, minRetry), max(cheapRetry, idleFactor*took), maxRetry)
 			schedule[pin.Cid] = conversion{pause, time.Now().Add(pause), schedule[pin.Cid].verified}
-		case <-time.After(min(max(pollInterval, idleFactor*time.Since(start)), time.Minute)):
+		case <-time.After(backoff.UntilPoll(min(max(pollInterval, idleFactor*time.Since(start)), time.Minute))):
 		case <-ctx.Done():
 			return
 		}

@@ -158,7 +158,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	var disks sync.WaitGroup
 	defer disks.Wait()
 	disks.Go(func() { // not in check, which may wait for the disk of the data directory
-		for m.disks != nil && backoff.Sleep(ctx, diskInterval) {
+		for m.disks != nil && backoff.Poll(ctx, diskInterval) {
 			m.disks.CheckDisks()
 		}
 	})

@@ -17,7 +17,7 @@ import (
 // because a peer is sick only by comparison. The node itself fences a disk of ipfs.disks that hangs.
 func (m *Monitor) timeWrites(ctx context.Context) {
 	var dirs []string
-	for complete := false; backoff.Sleep(ctx, diskInterval); {
+	for complete := false; backoff.Poll(ctx, diskInterval); {
 		if !complete { // not in every round, because on a hung mount this would block without being timed
 			dirs, complete = m.onePerDisk()
 		}

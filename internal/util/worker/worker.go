@@ -93,8 +93,8 @@ func Lead(ctx context.Context, workers ...Worker) {
 	Run(s.in(ctx), workers...)
 }
 
-// Every calls round immediately and then interval after each return, until ctx is cancelled, and
-// reports each outcome. After a failure the delay starts at one second and doubles up to interval.
+// Every calls round immediately and then at most interval after each return (see backoff.Poll), until ctx
+// is cancelled, and reports each outcome. After a failure the delay starts at one second and doubles up to interval.
 // A round has also failed if it returns nil after a failure was passed to Report.
 func Every(ctx context.Context, interval time.Duration, round func(context.Context) error) {
 	e, retry := scopeOf(ctx).entry, backoff.New(min(firstRetry, interval), interval)
@@ -109,7 +109,7 @@ func Every(ctx context.Context, interval time.Duration, round func(context.Conte
 		default:
 			Report(ctx, nil)
 			retry.Reset()
-			again = backoff.Sleep(ctx, interval)
+			again = backoff.Poll(ctx, interval)
 		}
 	}
 }

@@ -143,7 +143,7 @@ func (r *Recovery) refuse(d database, why error) {
 // Watch runs while the repository is open. It returns an error as soon as a database has proved to be
 // corrupt and the next start can rebuild it, and nil when ctx ends.
 func (r *Recovery) Watch(ctx context.Context) error {
-	for backoff.Sleep(ctx, suspectPoll) {
+	for backoff.Poll(ctx, suspectPoll) {
 		r.mu.Lock()
 		databases := slices.DeleteFunc(slices.Clone(r.databases), func(d database) bool { return r.refused[d.dir] != nil })
 		r.mu.Unlock()

@@ -60,7 +60,7 @@ func (k Keeper) Run(ctx context.Context) {
 	known := k.load(ctx)
 	var rounds schedule
 	var joined bool
-	for running := true; running; running = backoff.Sleep(ctx, checkInterval) {
+	for running := true; running; running = backoff.Poll(ctx, checkInterval) {
 		ids, public := k.connected()
 		k.remember(ctx, known, ids)
 		if len(ids) > 0 && !joined {
