@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -83,10 +84,17 @@ type session struct {
 	source  peer.ID   // the peer that had the last blocks, if any
 	holders []peer.ID // of the last pinned CID that was searched for, usually the root of the read
 	earlier []peer.ID // former sources, to which a read of shards often returns
+
+	chosen  time.Time // when source was last found, or compared with the other holders
+	returns int       // searches for a nearer holder
 }
 
-// maxEarlier limits session.earlier.
-const maxEarlier = 3
+const (
+	// maxEarlier limits session.earlier.
+	maxEarlier = 3
+	// maxDoublings limits the pause between two searches for a nearer holder, which starts at groupTimeout.
+	maxDoublings = 5
+)
 
 func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 	return func(yield func(blocks.Block, error) bool) {
@@ -96,7 +104,7 @@ func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.B
 				continue
 			}
 			tried := r.last()
-			if len(q.missing) == len(wanted) && r.peers.avoids(tried) {
+			if len(q.missing) == len(wanted) && (r.peers.avoids(tried) || r.seeksNearer()) {
 				tried = "" // search once per request for a better source
 			}
 			if tried != "" && (q.lost == nil || q.elsewhere) {
@@ -155,7 +163,31 @@ func (r *session) remember(source peer.ID) {
 	if r.source != "" && !slices.Contains(r.earlier, r.source) {
 		r.earlier = append(r.earlier[max(0, len(r.earlier)+1-maxEarlier):], r.source)
 	}
-	r.source = source
+	r.source, r.chosen = source, time.Now()
+}
+
+// seeksNearer reports whether to search again because the source is a holder and another is nearer. The pause
+// between such searches doubles, because each waits for a holder that may still be silent.
+func (r *session) seeksNearer() bool {
+	r.mu.Lock()
+	source, holders := r.source, r.holders
+	due := r.peers.Health != nil && time.Since(r.chosen) >= groupTimeout<<min(r.returns, maxDoublings) && slices.Contains(holders, source)
+	if due {
+		r.chosen = time.Now()
+	}
+	r.mu.Unlock()
+	if !due {
+		return false
+	}
+	up, _ := r.peers.Up()
+	holders = slices.DeleteFunc(slices.Clone(holders), func(id peer.ID) bool { return id != source && !slices.Contains(up, id) })
+	if slices.Contains(r.peers.Health.Order(holders)[0], source) {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.returns++
+	return true
 }
 
 // fetch yields verified blocks from one peer. A block that was not requested is an error.

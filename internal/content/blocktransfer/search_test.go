@@ -119,3 +119,59 @@ func TestFromHolders(t *testing.T) {
 		t.Error("a peer that is not a holder was asked")
 	}
 }
+
+// A read that has passed the near holder returns to it once that is well, and waits ever less often for one that is not.
+func TestSessionReturnsToTheNearHolder(t *testing.T) {
+	const step, steps = 100 * time.Millisecond, 600
+	for name, test := range map[string]struct {
+		unwell    time.Duration
+		lacks     bool // otherwise it is silent
+		far, near int  // the most requests while the near holder is well, and while it is not
+	}{
+		"one pause":      {unwell: groupTimeout, far: 5, near: 1},
+		"still fetching": {unwell: 3 * time.Second, lacks: true, far: 10, near: 3},
+		"stays silent":   {unwell: time.Hour, near: 9},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a, began := block("a"), time.Now()
+			w := &fakePeers{has: map[peer.ID][]blocks.Block{"near1": {a}, "away1": {a}}}
+			p := zoned(w, a, "near1", "away1")
+			fetch, far, near := p.Fetch, 0, 0
+			p.Fetch = func(ctx context.Context, from peer.ID, wanted []api.Cid) iter.Seq2[api.Block, error] {
+				switch well := time.Since(began) >= test.unwell; {
+				case from == "away1" && well && time.Since(began) > groupTimeout:
+					far++
+				case from == "near1" && !well:
+					if near, wanted = near+1, nil; !test.lacks {
+						<-ctx.Done()
+					}
+				}
+				return fetch(ctx, from, wanted)
+			}
+			reading := p.NewSession()
+			for range steps {
+				if _, err := read(t, reading, a); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(step)
+			}
+			if far > test.far || near > test.near {
+				t.Errorf("%s: %d requests to the far holder while the near one was well, and %d to that while it was not", name, far, near)
+			}
+		})
+	}
+}
+
+func TestSessionStaysWithAnEquallyNearHolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := block("a")
+		w := &fakePeers{has: map[peer.ID][]blocks.Block{"away1": {a}, "away2": {a}, "near1": {}}}
+		reading := zoned(w, a, "away1", "away2", "near2").NewSession() // near2 is down
+		for range 20 {
+			if _, err := read(t, reading, a); err != nil || len(w.asked) != 1 {
+				t.Fatalf("%v, asked %v", err, w.asked)
+			}
+			time.Sleep(time.Minute)
+		}
+	})
+}
