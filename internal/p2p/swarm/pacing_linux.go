@@ -15,7 +15,13 @@ const pacedFrom = 10 * time.Millisecond
 // stream that has waited for credit otherwise sends a whole congestion window at once, which overflows the link's
 // queue, and cubic then stays far below the link's rate.
 func paceIfDistant(raw syscall.RawConn) {
-	if counts, err := readTCP(raw); err == nil && counts.roundTrip >= pacedFrom {
+	if counts, err := readTCP(raw); err == nil {
+		paceFor(raw, counts.roundTrip)
+	}
+}
+
+func paceFor(raw syscall.RawConn, roundTrip time.Duration) {
+	if roundTrip >= pacedFrom {
 		// Any finite limit turns pacing on. Without it the connection is only slower.
 		_ = raw.Control(func(fd uintptr) {
 			_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_MAX_PACING_RATE, math.MaxInt32)
