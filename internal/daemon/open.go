@@ -434,7 +434,7 @@ func (d *Daemon) newAdder(through adderseam.Cluster) *adder.Adder {
 		Reserved:   func(ctx context.Context) uint64 { return d.uploads.Reserved(ctx) },
 		Logger:     d.loggerFor("adder"),
 		Wall:       d.now,
-	}, adder.Config{})
+	}, adder.Config{BatchBytes: d.seams.AddBatchBytes})
 }
 
 func (d *Daemon) initGC() {

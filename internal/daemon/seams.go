@@ -45,6 +45,8 @@ type Seams struct {
 	TuneRaft func(*consensus.Config)
 	// TuneTracker adjusts the tracker's settings.
 	TuneTracker func(*pintracker.Config)
+	// AddBatchBytes is adder.Config.BatchBytes.
+	AddBatchBytes int
 	// RPC starts serving services and returns the transport to other peers.
 	RPC  func(services rpc.Services, roleOf func(peer.ID) rpc.Role) (rpc.Transport, error)
 	Node func(wanted contract.Wanted) (Node, error)

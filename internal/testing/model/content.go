@@ -27,6 +27,11 @@ import (
 // itemNames lists the pool; see newPool.
 var itemNames = []string{"a", "b", "c", "old", "chunk", "note", "site1", "site2", "site3"}
 
+// smallItems are the files that an add pins while its destinations in other zones are still writing.
+var smallItems = []string{"chunk", "note"}
+
+func isSmall(item string) bool { return slices.Contains(smallItems, item) }
+
 // item is a DAG of the pool.
 type item struct {
 	root   ipld.Node

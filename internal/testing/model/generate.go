@@ -87,7 +87,7 @@ func (r *run) steps(plan Plan) iter.Seq[Step] {
 			// Each step has a source of its own, so that one different answer does not change all later steps.
 			g := generator{r, habits, rand.New(rand.NewPCG(r.Seed, uint64(100+n)))}
 			s := g.step(&last)
-			if r.has(faults) && g.chance(15) {
+			if r.has(faults) && (g.chance(15) || g.crossesZones(s.Kind) && g.chance(40)) {
 				s.Fault = oneOf(g.rng, enabled...)
 			}
 			if !yield(s) {
@@ -171,12 +171,19 @@ func (g generator) item(k kind, last string) string {
 	switch borrowed := g.borrowedItems(); {
 	case k.name == "pin" && len(borrowed) > 0 && g.chance(borrows):
 		return oneOf(g.rng, borrowed...)
+	case g.crossesZones(k.name) && g.losses == 0 && g.chance(30):
+		return g.Items[slices.IndexFunc(g.Items, isSmall)]
 	case k.name == "add" && g.losses == 0 && g.chance(40):
 		return "site1" // it shares blocks with most items
 	case g.chance(changes):
 		return oneOf(g.rng, g.Items...)
 	}
 	return last
+}
+
+// crossesZones reports whether a kind of step is steered to the paths of adds between zones.
+func (g generator) crossesZones(kind string) bool {
+	return kind == "add" && g.Zones > 0 && g.Property == "" && slices.ContainsFunc(g.Items, isSmall)
 }
 
 func (g generator) chance(percent int) bool { return g.rng.IntN(100) < percent }

@@ -27,6 +27,7 @@ type Setup struct {
 	Disks      int    `json:",omitempty"` // directories in ipfs.disks
 	FetchRate  uint64 `json:",omitempty"` // pins.bytes_per_second
 	ChunkBytes int    // of the content; large enough for packs
+	BatchBytes int    `json:",omitempty"` // of an add; 0 means the real size, which no item reaches
 	Length     int    // number of steps to generate
 	Topology
 
@@ -104,6 +105,7 @@ func NewPlan(seed uint64) Plan {
 		s.Features = append(s.Features, files) // the root of MFS is in the database
 	}
 	s.drawTopology(rand.New(rand.NewPCG(seed, 10)))
+	s.drawAdds(rand.New(rand.NewPCG(seed, 13)))
 	if clocks := rand.New(rand.NewPCG(seed, 12)); clocks.IntN(10) == 0 {
 		s.ClockOffset = 72 * time.Hour
 		if clocks.IntN(2) == 0 && !s.has(follows) { // by time.Now, which boxo reads, a followed record would be expired
@@ -111,6 +113,14 @@ func NewPlan(seed uint64) Plan {
 		}
 	}
 	return Plan{Setup: s}
+}
+
+// drawAdds lets most items fill several batches, and gives a setup with zones an item that is pinned early.
+func (s *Setup) drawAdds(rng *rand.Rand) {
+	s.BatchBytes = oneOf(rng, 0, 2, 2, 3) * s.ChunkBytes
+	if s.Zones > 0 && !slices.ContainsFunc(s.Items, isSmall) {
+		s.Items = append(s.Items, oneOf(rng, smallItems...))
+	}
 }
 
 func newSetup(seed uint64) Setup {

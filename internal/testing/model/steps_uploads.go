@@ -31,6 +31,9 @@ func uploadKinds() []kind {
 func drawAdd(g generator, s *Step) {
 	g.options(s)
 	s.Force = false
+	if g.crossesZones(s.Kind) && g.chance(40) { // two copies may be in one far zone
+		s.Form, s.Min, s.Max = "", oneOf(g.rng, 1, 2, minPeers), oneOf(g.rng, g.Zones+1, 4)
+	}
 	if code := s.code(); code != "" && g.exists(func(id claimID, c claim) bool {
 		return pinsOf(s.Namespace, s.Item)(id, c) && c.needs > code.Copies() && g.lacksPeersFor(c.forms)
 	}) {

@@ -43,13 +43,14 @@ type Options struct {
 }
 
 // Limits are sizes that a simulation lowers to reach rare paths with little data. Zero selects the real
-// one. All but ChangeFeed need Options.Embedded.
+// one. All but ChangeFeed and AddBatchBytes need Options.Embedded.
 type Limits struct {
 	PackBytes       int64 // size at which a pack is finished
 	LargeBlockBytes int   // size from which a block goes to a pack
 	GCBatch         int   // blocks that GC removes while it holds its lock
 	GCMarks         int   // marks that GC holds in memory before it writes them and a checkpoint
 	ChangeFeed      int   // CIDs in the pinset's change feed
+	AddBatchBytes   int   // size from which an add asks what a destination lacks, and relays within a far zone
 	LostBlocks      int   // corrupt blocks that are listed; half as many lost ones are recorded
 }
 

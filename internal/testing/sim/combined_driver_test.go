@@ -35,7 +35,7 @@ func optionsFor(s model.Setup) Options {
 	o.ZoneLink = ZoneLink{Delay: s.Delay, Rate: s.Rate}
 	o.ClockOffset = s.ClockOffset
 	snapshots := rng.IntN(3) == 0
-	o.Limits.GCMarks = some(4)
+	o.Limits.GCMarks, o.Limits.AddBatchBytes = some(4), s.BatchBytes
 	o.TuneConsensus = func(c *consensus.Config) {
 		c.HeartbeatTimeout, c.CommitTimeout = 2*time.Second, 500*time.Millisecond // heartbeats would be most of the cost
 		if snapshots {

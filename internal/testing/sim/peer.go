@@ -166,6 +166,7 @@ func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 		FS:             p.world.options.Limits.on(fs),
 		TuneRaft:       p.world.options.TuneConsensus,
 		TuneTracker:    p.world.options.TuneTracker,
+		AddBatchBytes:  p.world.options.Limits.AddBatchBytes,
 		CommandVersion: p.commandVersion,
 		Listen:         proc.listenFunc(),
 		Probe:          proc.probe(),
