@@ -33,6 +33,10 @@ func (c congested) Keep(ctx context.Context, lease writeowner.ID, cids []api.Cid
 	return kept, err
 }
 
+func (c congested) Has(ctx context.Context, cids []api.Cid) ([]bool, error) {
+	return c.Keep(ctx, 0, cids)
+}
+
 // addFarAway adds content to first, in batches of 8 blocks. It returns the time, and the blocks sent.
 func addFarAway(t *testing.T, w *world, content []byte) (time.Duration, int) {
 	a, began, before := w.adder(Config{BatchBytes: 8 << 10}), time.Now(), w.blocks[first]
@@ -42,6 +46,47 @@ func addFarAway(t *testing.T, w *world, content []byte) (time.Duration, int) {
 		t.Fatal(err)
 	}
 	return time.Since(began), w.blocks[first] - before
+}
+
+// distantLease is a stream to a peer that names its lease after a round trip. It notes when each batch is sent.
+type distantLease struct {
+	Destination
+	lease *writeowner.Remote
+	sent  func()
+}
+
+func (d distantLease) Put(ctx context.Context, batch []api.Block) error {
+	if len(batch) == 0 {
+		d.lease.Sent()
+		time.AfterFunc(answerTime, d.lease.Written)
+		return nil
+	}
+	d.sent()
+	return d.Destination.Put(ctx, batch)
+}
+
+// The head leaves at once. The rest of the first batch waits for the lease only if the peer has some of it.
+func TestFirstQuestionOverlapsTheLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, content := newWorld(1, first), noise(1, 2<<20)
+		for _, want := range [][]time.Duration{{0, answerTime, 2 * answerTime}, {0, 2 * answerTime}} {
+			a, began := w.adder(Config{}), time.Now()
+			var sent []time.Duration
+			a.deps.Peer.Location = func(id peer.ID) []string { return []string{string(id)} }
+			a.deps.Reuse = &reuse.Peers{At: func(id peer.ID) reuse.Peer { return congested{reuse.Server{Node: disk{w, id}}} }}
+			a.deps.Open = func(ctx context.Context, id peer.ID) (Destination, error) {
+				d, err := w.openDestination(ctx, id)
+				return distantLease{d, writeowner.RemoteOf(ctx), func() { sent = append(sent, time.Since(began)) }}, err
+			}
+			if err := a.Add(t.Context(), parts(t, part{"f", bytes.NewReader(content)}), api.NewAddParams(), func(api.AddedOutput) error { return nil }); err != nil {
+				t.Fatal(err)
+			}
+			if !slices.Equal(slices.Compact(sent), want) {
+				t.Errorf("blocks were sent at %v, want %v", sent, want)
+			}
+			content[512<<10]++ // the next add has one new chunk in its first batch
+		}
+	})
 }
 
 func TestNewContentDoesNotWaitForDistantAnswers(t *testing.T) {

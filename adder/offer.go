@@ -2,6 +2,7 @@ package adder
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -68,11 +69,13 @@ func (a *asker) offer(ctx context.Context, batch []api.Block, full bool) offer {
 	}
 	a.asked = a.batches
 	var head []api.Block
+	ask := a.ask
 	if a.distant && a.batches == 1 {
 		head, batch = splitHead(batch)
+		ask = a.askFirst
 	}
 	lacking, number := make(chan []api.Block, 1), a.batches
-	go func() { lacking <- a.ask(ctx, batch, number) }()
+	go func() { lacking <- ask(ctx, batch, number) }()
 	if a.distant {
 		return offer{head: head, blocks: batch, lacking: lacking}
 	}
@@ -86,6 +89,16 @@ func splitHead(batch []api.Block) (head, rest []api.Block) {
 		n++
 	}
 	return batch[:n], batch[n:]
+}
+
+// askFirst is ask for the batch that opens the stream. Only blocks that are skipped need the lease, so it finds out
+// whether there are any while the peer names that.
+func (a *asker) askFirst(ctx context.Context, batch []api.Block, number int64) (lacking []api.Block) {
+	if has, err := a.peer.Has(ctx, cidsOf(batch)); err != nil || slices.Contains(has, true) {
+		return a.ask(ctx, batch, number)
+	}
+	a.fresh.Add(1)
+	return batch
 }
 
 func (a *asker) ask(ctx context.Context, batch []api.Block, number int64) (lacking []api.Block) {
