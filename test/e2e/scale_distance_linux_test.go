@@ -238,7 +238,8 @@ func (d *distance) directories() {
 		}))
 	}
 	dirs := []string{d.writeDirectory(many), d.writeDirectory(many), d.writeDirectory(many)}
-	took := d.medianTime(len(dirs), func(i int) { d.addDirectory(dirs[i]) })
+	// Like plainTCP, all rounds use one connection. With changing holders, some would begin in slow start.
+	took := d.medianTime(len(dirs), func(i int) { d.addDirectory(dirs[i], d.follower, d.leader) })
 	d.b.ReportMetric(took.Seconds(), "add-1000-s")
 	d.reportRoundTrips("add-1000-beyond-tcp", took-d.plainTCP(many*smallFileSize, d.leader))
 }
