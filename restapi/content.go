@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/optional"
 )
 
 // Content reads files, directories and DAGs for the caller in each context. Paths come from
@@ -31,7 +32,7 @@ func (s *server) contentOperations() []entry {
 	get := func(name string, serve contentHandler, r route.Route) entry {
 		r.Scope, r.Reach = api.ScopeRead, route.AnyNamespace
 		r.Errors = []api.Code{api.CodeNotFound, api.CodeGone}
-		return op("GET", "/content/"+name+"/{space:ipfs|ipns}/{path:.+}", s.refreshed(s.withContentPath(serve)), r)
+		return op("GET", "/content/"+name+"/{space:ipfs|ipns}/{path:.+}", s.withContentPath(s.prefetching(serve)), r)
 	}
 	download := func(name string, serve contentHandler, summary string) entry {
 		return get(name, serve, route.Route{Summary: summary, Responses: []any{""}, Media: mediaBytes,
@@ -74,6 +75,19 @@ func (s *server) withContentPath(serve contentHandler) handler {
 		if err != nil {
 			s.fail(w, r, err)
 			return
+		}
+		serve(w, r, q, path)
+	}
+}
+
+// prefetching is like refreshed, but lets the blocks along the path arrive meanwhile.
+func (s *server) prefetching(serve contentHandler) contentHandler {
+	return func(w http.ResponseWriter, r *http.Request, q *query, path api.Path) {
+		if content, ok := s.config.Content.(optional.Prefetcher); ok {
+			stop := content.Prefetch(r.Context(), path, func() { s.refresh(w, r) })
+			defer stop()
+		} else {
+			s.refresh(w, r)
 		}
 		serve(w, r, q, path)
 	}

@@ -59,8 +59,9 @@ func (d *Deps) remote(newSession func() contract.Reading) *peerread.Reader {
 
 // Reader reads content for the caller in each context. It is safe for concurrent use.
 type Reader struct {
-	deps      Deps
-	readAhead readahead.Budget
+	deps       Deps
+	readAhead  readahead.Budget
+	prefetcher *Reader // may be nil
 
 	mu          sync.Mutex
 	active      int
@@ -68,7 +69,9 @@ type Reader struct {
 }
 
 // New returns a Reader.
-func New(deps Deps) *Reader { return &Reader{deps: deps, byNamespace: map[string]int{}} }
+func New(deps Deps) *Reader {
+	return &Reader{deps: deps, prefetcher: newPrefetcher(deps), byNamespace: map[string]int{}}
+}
 
 // admit counts a request against the concurrency limits until release is called.
 func (r *Reader) admit(caller api.Caller) (release func(), err error) {
