@@ -87,6 +87,16 @@ func methodLabel(method string) string {
 	return "other"
 }
 
+// serving reports a call that is served without gorpc. As there, an error in the reply is no failure.
+func (e Events) serving(method string) (ended func()) {
+	if e.Serves == nil || e.Served == nil {
+		return func() {}
+	}
+	e.Serves()
+	begun := time.Now()
+	return func() { e.Served(method, false, time.Since(begun)) }
+}
+
 // statsHandler reports the calls that gorpc serves.
 type statsHandler struct{ events Events }
 

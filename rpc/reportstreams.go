@@ -57,11 +57,7 @@ func (r reportsServer) serve(s network.Stream) {
 }
 
 func (r reportsServer) answer(ctx context.Context, report api.PeerReport) (reply Reply[api.Digest]) {
-	if r.events.Serves != nil && r.events.Served != nil {
-		r.events.Serves()
-		begun := time.Now()
-		defer func() { r.events.Served(serviceMonitor+".Report", reply.Err != nil, time.Since(begun)) }()
-	}
+	defer r.events.serving(serviceMonitor + ".Report")()
 	if err := r.service.Report(ctx, report, &reply); err != nil {
 		reply.Err = api.AsError(err)
 	}
@@ -106,7 +102,7 @@ func (k *keptStream) keep(s network.Stream) {
 // reportsProtocol, and after a failure. The leader ignores a report that it gets twice.
 func (t *libp2pTransport) callReport(ctx context.Context, to peer.ID, report api.PeerReport, out *Reply[api.Digest]) error {
 	s := t.reports.take(to)
-	if s == nil && !report.Stopping && t.servesReports(to) {
+	if s == nil && !report.Stopping && t.serves(to, reportsProtocol) {
 		opened, err := t.host.NewStream(ctx, to, reportsProtocol)
 		if err != nil && !isUnknownProtocol(err) {
 			return wireError(to, err)
@@ -122,11 +118,6 @@ func (t *libp2pTransport) callReport(ctx context.Context, to peer.ID, report api
 		}
 	}
 	return wireError(to, t.client.CallContext(ctx, to, serviceMonitor, "Report", report, out))
-}
-
-func (t *libp2pTransport) servesReports(id peer.ID) bool {
-	known, _ := t.host.Peerstore().FirstSupportedProtocol(id, reportsProtocol)
-	return known != ""
 }
 
 // exchangeReport makes one call. It keeps the stream only after a complete reply, so that a late reply is never

@@ -74,16 +74,21 @@ type reporter struct {
 }
 
 func newReporter(t *testing.T, monitor Monitor, roleOf func(peer.ID) Role) reporter {
-	r := reporter{meteredHost: &meteredHost{Host: newHost(t)}, t: t, leader: newHost(t)}
 	services := stubServices()
 	services.Monitor = monitor
+	return newCaller(t, services, roleOf, reportsProtocol)
+}
+
+// newCaller connects to a new leader, which is known to serve a protocol.
+func newCaller(t *testing.T, services Services, roleOf func(peer.ID) Role, known protocol.ID) reporter {
+	r := reporter{meteredHost: &meteredHost{Host: newHost(t)}, t: t, leader: newHost(t)}
 	if _, err := Serve(r.leader, services, roleOf); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.Connect(t.Context(), peer.AddrInfo{ID: r.leader.ID(), Addrs: r.leader.Addrs()}); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.Peerstore().AddProtocols(r.leader.ID(), reportsProtocol); err != nil { // identify may be out of date
+	if err := r.Peerstore().AddProtocols(r.leader.ID(), known); err != nil { // identify may be out of date
 		t.Fatal(err)
 	}
 	r.client = NewClient(NewTransport(r.meteredHost))

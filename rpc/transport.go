@@ -29,6 +29,7 @@ type libp2pTransport struct {
 	reads  readStreams
 
 	reports keptStream // of reportsProtocol
+	pins    pinStreams
 	buffers streamBuffers
 }
 
@@ -56,6 +57,8 @@ func Serve(h host.Host, services Services, roleOf func(peer.ID) Role) (Transport
 	(&blockServer{host: guarded, roleOf: roleOf, node: &nodeService{handler: services.Node}, events: services.Events}).register()
 	h.SetStreamHandler(api.ReadsProtocol, readsServer{service: &readsService{handler: services.Reads}, roleOf: roleOf, events: services.Events}.serve)
 	h.SetStreamHandler(reportsProtocol, reportsServer{host: guarded, service: &monitorService{handler: services.Monitor}, events: services.Events}.serve)
+	h.SetStreamHandler(pinsProtocol, pinsServer{host: guarded, service: &clusterService{handler: services.Cluster, tracing: services.Tracing},
+		roleOf: roleOf, events: services.Events}.serve)
 	return NewTransport(h), nil
 }
 
@@ -72,6 +75,9 @@ func (t *libp2pTransport) Call(ctx context.Context, to peer.ID, service, method 
 	if report, ok := in.(api.PeerReport); ok && service == serviceMonitor {
 		return t.callReport(ctx, to, report, out.(*Reply[api.Digest]))
 	}
+	if request, ok := in.(api.PinRequest); ok && service == serviceCluster && method == "Pin" {
+		return t.callPin(ctx, to, request, out.(*Reply[api.PinResult]))
+	}
 	if service == serviceReads {
 		return t.callReads(ctx, to, method, in.(uint64), out.(*Reply[uint64]))
 	}
@@ -86,6 +92,12 @@ func (t *libp2pTransport) Stream(ctx context.Context, to peer.ID, service, metho
 		return t.getBlocks(ctx, to, in.(chan []api.Cid), replies)
 	}
 	return wireError(to, t.client.Stream(context.WithValue(ctx, streamingKey{}, true), to, service, method, in, out))
+}
+
+// serves reports whether a peer is known to have a protocol.
+func (t *libp2pTransport) serves(id peer.ID, p protocol.ID) bool {
+	known, _ := t.host.Peerstore().FirstSupportedProtocol(id, p)
+	return known != ""
 }
 
 // wireError assigns an API error code to a transport error.

@@ -192,7 +192,7 @@ func (v *testPeer) alive(t testing.TB, from host.Host) error {
 // A peer serves exactly the protocols that the fuzzers cover.
 func TestOfferedProtocols(t *testing.T) {
 	v := startTestPeer(t)
-	want := []protocol.ID{api.BlocksProtocol, "/holdfast/circuit/1", api.JoinProtocol, api.LendProtocol, libp2ptransport.Protocol,
+	want := []protocol.ID{api.BlocksProtocol, "/holdfast/circuit/1", api.JoinProtocol, api.LendProtocol, "/holdfast/pins/1", libp2ptransport.Protocol,
 		libp2ptransport.Protocol + "/delta", api.ReadsProtocol, "/holdfast/reports/1", api.RPCProtocol,
 		"/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0", "/libp2p/circuit/relay/0.2.0/stop"}
 	if got := v.offered(); !slices.Equal(got, want) {
