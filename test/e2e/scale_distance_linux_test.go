@@ -210,7 +210,7 @@ func (d *distance) smallRequests() {
 
 // directories reads each directory once, so that the read cache has none of it.
 func (d *distance) directories() {
-	const rounds, files, many = 3, 200, 1000
+	const rounds, files, many = distanceRounds, 200, 1000
 	for _, read := range []struct {
 		name, method string
 		port         int
@@ -237,7 +237,10 @@ func (d *distance) directories() {
 			d.must(d.get(d.follower, read.method, read.port, fmt.Sprintf(read.path, roots[i]), read.files*smallFileSize))
 		}))
 	}
-	dirs := []string{d.writeDirectory(many), d.writeDirectory(many), d.writeDirectory(many)}
+	var dirs [distanceRounds]string
+	for i := range dirs {
+		dirs[i] = d.writeDirectory(many)
+	}
 	// Like plainTCP, all rounds use one connection. With changing holders, some would begin in slow start.
 	took := d.medianTime(len(dirs), func(i int) { d.addDirectory(dirs[i], d.follower, d.leader) })
 	d.b.ReportMetric(took.Seconds(), "add-1000-s")
@@ -295,19 +298,24 @@ func (d *distance) nearHolder() {
 	}), "copy-far-%")
 }
 
-// manyTransfers reports the follower's peak memory with 64 adds at once, and then with 64 reads.
+// manyTransfers reports the peak memory of the follower and of the holders with 64 adds at once, and after a restart
+// with 64 reads.
 func (d *distance) manyTransfers() {
 	const size = 4 << 20
 	var roots [64]api.Cid
 	concurrently := func(name string, transfer func(i int) error) {
-		proc := fmt.Sprintf("/proc/%d/", d.follower.PID())
-		d.must(os.WriteFile(proc+"clear_refs", []byte("5"), 0)) // resets VmHWM
+		proc := func(p *fixture.Peer, file string) string { return fmt.Sprintf("/proc/%d/%s", p.PID(), file) }
+		peak := func(p *fixture.Peer) float64 { return float64(procField(d.b, proc(p, "status"), "VmHWM:", 0) >> 10) }
+		for _, p := range d.Peers {
+			d.must(os.WriteFile(proc(p, "clear_refs"), []byte("5"), 0)) // resets VmHWM
+		}
 		var transfers errgroup.Group
 		for i := range roots {
 			transfers.Go(func() error { return transfer(i) })
 		}
 		d.must(transfers.Wait())
-		d.b.ReportMetric(float64(procField(d.b, proc+"status", "VmHWM:", 0)>>10), name+"-peak-MiB")
+		d.b.ReportMetric(peak(d.follower), name+"-peak-MiB")
+		d.b.ReportMetric(max(peak(d.farPeers()[0]), peak(d.farPeers()[1])), name+"-holder-peak-MiB")
 	}
 	patient, err := client.New(client.Config{Addrs: []string{"http://127.0.0.1:9094"}, User: fixture.AdminUser,
 		Password: fixture.AdminPassword, HTTPClient: d.follower.HTTP})
@@ -316,5 +324,9 @@ func (d *distance) manyTransfers() {
 		roots[i], err = addThrough(d.b.Context(), patient, numberedNoise(i, size), onHolders(d.farPeers()...))
 		return err
 	})
+	for _, p := range d.Peers {
+		p.Restart()
+	}
+	pause(d.b.Context(), 5*time.Second) // until all have reported
 	concurrently("reads", func(i int) error { return d.fromGateway(d.follower, roots[i].String(), size) })
 }
