@@ -238,6 +238,7 @@ func seeds(t testing.TB) [][]byte {
 		nil,
 		msgpackOf(t, name("Cluster", "LocalID"), map[string]any{}),
 		msgpackOf(t, name("Cluster", "Pin"), map[string]any{"Cid": []byte{1, 2, 3}}),
+		msgpackOf(t, map[string]any{"Cid": []byte{1, 2, 3}}, map[string]any{}),
 		msgpackOf(t, name("Tracker", "StatusEach"), map[string]any{"Filter": 1, "Limit": 5}),
 		msgpackOf(t, name("Node", "PutBlocks"), map[string]any{"Blocks": []any{map[string]any{"Data": []byte("x")}}, "End": true}),
 		msgpackOf(t, name("Monitor", "Report"), map[string]any{"Name": "x", "Tags": map[string]string{"a": "b"}}),
@@ -259,7 +260,7 @@ func seeds(t testing.TB) [][]byte {
 
 func fuzz(f *testing.F, member bool) {
 	for _, data := range seeds(f) {
-		for id := range byte(12) {
+		for id := range byte(13) {
 			f.Add(id, data)
 		}
 	}
