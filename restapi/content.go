@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
-	"github.com/holdfast-ipfs/holdfast/internal/optional"
 )
 
 // Content reads files, directories and DAGs for the caller in each context. Paths come from
@@ -83,8 +82,8 @@ func (s *server) withContentPath(serve contentHandler) handler {
 // prefetching is like refreshed, but lets the blocks along the path arrive meanwhile.
 func (s *server) prefetching(serve contentHandler) contentHandler {
 	return func(w http.ResponseWriter, r *http.Request, q *query, path api.Path) {
-		if content, ok := s.config.Content.(optional.Prefetcher); ok {
-			stop := content.Prefetch(r.Context(), path, func() { s.refresh(w, r) })
+		if prefetch := s.config.Early.Path; prefetch != nil {
+			stop := prefetch(r.Context(), path, func() { s.refresh(w, r) })
 			defer stop()
 		} else {
 			s.refresh(w, r)

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/earlystatus"
+	"github.com/holdfast-ipfs/holdfast/internal/restseam"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
@@ -70,9 +70,8 @@ type Config struct {
 	CheckClock func() error
 	// Operations are further routes. It is for the packages of this module.
 	Operations []operation.Endpoint
-	// EarlyStatus, if not nil, asks the holders of a pin while a request for its status waits for the pinset. It is
-	// for the packages of this module.
-	EarlyStatus *earlystatus.Asker
+	// Early is for the packages of this module.
+	Early restseam.Early
 }
 
 type server struct {

@@ -39,13 +39,13 @@ func (s *server) countStatuses(ctx context.Context, req api.StatusQuery, pinsetO
 
 // askingEarly makes the route of ops.Status call the holders before it waits for the leader.
 func (s *server) askingEarly(o entry) entry {
-	if s.config.EarlyStatus == nil {
+	if s.config.Early.Status == nil {
 		return o
 	}
 	serve := o.serve
 	o.serve = func(w http.ResponseWriter, r *http.Request, q *query) {
 		if req, err := ops.Status.Parse(s.source(r, q)); err == nil && q.err == nil && !req.Local {
-			ctx, cancel := s.config.EarlyStatus.Begin(r.Context(), req.Cid)
+			ctx, cancel := s.config.Early.Status(r.Context(), req.Cid)
 			defer cancel()
 			r = r.WithContext(ctx)
 		}

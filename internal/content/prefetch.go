@@ -22,7 +22,7 @@ func newPrefetcher(deps Deps) *Reader {
 	return &Reader{deps: deps, byNamespace: map[string]int{}}
 }
 
-// Prefetch implements optional.Prefetcher. It resolves an /ipfs path if Permit and the denylists allow that now, and
+// Prefetch is restseam.Early.Path. It resolves an /ipfs path if Permit and the denylists allow that now, and
 // leaves only blocks in the cache. A later read shares a fetch that is still in progress, and makes all checks itself.
 func (r *Reader) Prefetch(ctx context.Context, path api.Path, wait func()) (stop func()) {
 	if r.prefetcher == nil || !strings.HasPrefix(string(path), "/ipfs/") {

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/observe/eventfeed"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
+	"github.com/holdfast-ipfs/holdfast/internal/restseam"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -212,12 +213,12 @@ func (d *Daemon) openHandlers() {
 		d.auth.SetDirectory(tokenDirectory{d.state, d.cluster, d.log})
 	}
 	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, OverQuota: d.metrics.OverQuota, Wall: d.now, Unused: naming.IsUnused, IsIndex: mirror.IsIndex, GCOutcomes: d.addGCOutcomes})
-	adder := measuredAdder{d.adder, d.metrics}
+	adder, reader := measuredAdder{d.adder, d.metrics}, d.contentReader(service)
 	rest := restapi.New(service, adder, restapi.Config{
 		Publications: d.publisher(),
 		Operations:   d.endpoints,
 		PermitProof:  d.permitProof,
-		EarlyStatus:  d.earlyStatus,
+		Early:        restseam.Early{Status: d.earlyStatus.Begin, Path: reader.Prefetch},
 
 		Tenancy:  service,
 		Events:   tenancy.NewEvents(service, d.events),
@@ -226,7 +227,7 @@ func (d *Daemon) openHandlers() {
 		OrbitDB:  d.orbitDB(service),
 		Uploads:  d.uploads,
 		Overview: d.overview,
-		Content:  d.contentReader(service),
+		Content:  reader,
 		Names:    names.Combined{Node: names.New(d.node.RPC()), Owned: d.optionalNames()},
 		Wall:     d.now,
 		Auditor:  d.cluster,

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"github.com/holdfast-ipfs/holdfast/internal/content"
 	"github.com/holdfast-ipfs/holdfast/internal/content/upload"
 	"github.com/holdfast-ipfs/holdfast/internal/http/tenancy"
 	"github.com/holdfast-ipfs/holdfast/internal/optional"
@@ -21,7 +20,6 @@ var (
 	_ optional.Lender          = watchedRemote{}
 	_ optional.ClaimReader     = (*tenancy.Service)(nil)
 	_ optional.TrafficTenancy  = (*tenancy.Service)(nil)
-	_ optional.Prefetcher      = (*content.Reader)(nil)
 	_ optional.Discarder       = (*replace.Updates)(nil)
 	_ optional.UploadSurveyor  = (*upload.Service)(nil)
 	_ optional.StripeIndex     = (*index.Index)(nil)

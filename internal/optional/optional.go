@@ -58,12 +58,6 @@ type ClaimReader interface {
 	ClaimsOn(context.Context, api.Cid) ([]api.Claim, error)
 }
 
-// Prefetcher is a restapi.Content that can fetch blocks while a request waits for its read index.
-type Prefetcher interface {
-	// Prefetch calls wait, and meanwhile starts to fetch the blocks along a path. That goes on until stop is called.
-	Prefetch(ctx context.Context, path api.Path, wait func()) (stop func())
-}
-
 // Discarder is a pinsvc.Replacements that can finish a replacement early.
 type Discarder interface {
 	// Discard unpins the pins that next replaces.

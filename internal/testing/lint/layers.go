@@ -119,7 +119,7 @@ var layers = []layer{
 	{pkg: "internal/shard/build", may: []string{"internal/shard/decode", "internal/content/dag", "internal/storage/scratch", "internal/trackerseam",
 		"node/contract"}, why: whyFeature},
 
-	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/parse/reported", "internal/replica/earlystatus", "internal/spool"}, why: whyHandler},
+	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/parse/reported", "internal/restseam", "internal/spool"}, why: whyHandler},
 	{pkg: "ipfsproxy", may: []string{"internal/content/dag", "internal/http/httpx", "internal/spool", "internal/content/kuborpc", "internal/replica/replace", "internal/replica/writeack"}, why: whyHandler},
 	{pkg: "rpc", may: []string{"internal/content/reuse", "internal/p2p/delta", "internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
 	{pkg: "client", may: []string{"internal/content/filetree", "internal/http/httpx/route", "internal/replica/pinwait"}, why: "programs that import it should get few dependencies"},
@@ -209,6 +209,7 @@ var layers = []layer{
 	{pkg: "internal/parse/retryafter", why: whySupport},
 	{pkg: "internal/optional", why: whySupport},
 	{pkg: "internal/adderseam", may: []string{"internal/replica/writeack", "internal/storage/scratch"}, why: whySupport},
+	{pkg: "internal/restseam", why: whySupport},
 	{pkg: "internal/trackerseam", may: []string{"internal/storage/packscrub"}, why: whySupport},
 	{pkg: "internal/nodeseam", may: []string{"internal/p2p/mesh"}, why: whySupport},
 	{pkg: "internal/reserve", why: whySupport},
