@@ -1,9 +1,7 @@
 package restapi
 
 import (
-	"context"
 	"io"
-	"iter"
 	"net/http"
 	"strings"
 	"sync"
@@ -28,13 +26,10 @@ type bodyGate struct {
 	opened  chan struct{}
 	open    func() // lets the response begin; idempotent
 	close   func() // opens the gate and stops reading; the handler must call it
-
-	beforeRead func() // may be nil
-	headerDone func() // called once the header is sent, or cannot be; idempotent
 }
 
 func newBodyGate(w http.ResponseWriter, r *http.Request) *bodyGate {
-	g := &bodyGate{ResponseWriter: w, body: r.Body, opened: make(chan struct{}), headerDone: func() {}}
+	g := &bodyGate{ResponseWriter: w, body: r.Body, opened: make(chan struct{})}
 	g.open = sync.OnceFunc(func() { close(g.opened) })
 	g.close = g.open
 	switch {
@@ -75,26 +70,7 @@ func (g *bodyGate) endAtPause(body io.Reader) {
 	}
 }
 
-// headerFirst yields lines, and after the first one delays reads of the body until the response has begun.
-// After "Expect: 100-continue", net/http cannot send the header of an HTTP/1 response while such a read is
-// blocked, and the client may be waiting for its first result.
-func (g *bodyGate) headerFirst(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkLine] {
-	var unsent context.Context
-	unsent, g.headerDone = context.WithCancel(ctx)
-	wait := func() { <-unsent.Done() }
-	return func(yield func(api.BulkLine) bool) {
-		for line := range lines {
-			if g.beforeRead = wait; !yield(line) {
-				return
-			}
-		}
-	}
-}
-
 func (g *bodyGate) Read(p []byte) (int, error) {
-	if g.beforeRead != nil {
-		g.beforeRead()
-	}
 	if g.onPause != nil {
 		defer time.AfterFunc(gatePatience, g.onPause).Stop()
 	}
@@ -107,17 +83,7 @@ func (g *bodyGate) Read(p []byte) (int, error) {
 
 func (g *bodyGate) Write(p []byte) (int, error) {
 	<-g.opened
-	n, err := g.ResponseWriter.Write(p)
-	if err != nil {
-		g.headerDone()
-	}
-	return n, err
-}
-
-// FlushError supports http.ResponseController.
-func (g *bodyGate) FlushError() error {
-	defer g.headerDone()
-	return http.NewResponseController(g.ResponseWriter).Flush()
+	return g.ResponseWriter.Write(p)
 }
 
 // Unwrap supports http.ResponseController.

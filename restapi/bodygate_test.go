@@ -5,12 +5,15 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
@@ -76,5 +79,43 @@ func TestBulkAnswersWhileTheClientWaits(t *testing.T) {
 	fmt.Fprintf(writer, "%q}\n", cidB)
 	if second, err := results.ReadString('\n'); err != nil || !strings.Contains(second, cidB.String()) {
 		t.Fatalf("the second result: %s%v", second, err)
+	}
+}
+
+// Otherwise each request would wait for a commit, or for two round trips to the leader, with its lines unread.
+func TestBulkReadsOnBeforeTheFirstResult(t *testing.T) {
+	reader, writer := io.Pipe()
+	defer writer.Close()
+	second := make(chan struct{})
+	go func() {
+		fmt.Fprintf(writer, "{\"cid\":%q}\n", cidA)
+		<-second
+		fmt.Fprintf(writer, "{\"cid\":%q}\n", cidB)
+		writer.Close()
+	}()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, "POST", "http://peer/pins", reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header = http.Header{"Content-Type": {"application/x-ndjson"}, "Expect": {"100-continue"}}
+	service := &fake.Service{OnBulk: func(lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult] {
+		var all []api.BulkLine
+		for line := range lines {
+			if all = append(all, line); len(all) == 1 {
+				close(second)
+			}
+		}
+		return echo(nil)(slices.Values(all))
+	}}
+	resp, err := pipeClient(t, &http.Server{Handler: restapi.New(service, service, restapi.Config{})}).Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	results, err := io.ReadAll(resp.Body)
+	if kind := resp.Header.Get("Content-Type"); err != nil || strings.Count(string(results), "\n") != 2 || kind != "application/x-ndjson" {
+		t.Errorf("%s: %s%v", kind, results, err)
 	}
 }

@@ -60,7 +60,7 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	}
 	out.hold = out.hold || !r.ProtoAtLeast(1, 1) // buffer for HTTP/1.0 clients, which do not read while they send
 	if !out.spill && !out.hold && r.ProtoMajor == 1 && r.Header.Get("Expect") != "" {
-		lines = gate.headerFirst(ctx, lines)
+		lines = headerFirst(out, lines)
 	}
 	out.header = func(h http.Header) {
 		if !out.hold {
@@ -86,6 +86,23 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	}
 	gate.open()
 	out.end(err)
+}
+
+// headerFirst yields lines, and sends the response's header before the first one. After "Expect: 100-continue",
+// net/http cannot send the header of an HTTP/1 response while a read of the body is blocked, and the client may be
+// waiting for its first result.
+func headerFirst(out *streamWriter, lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkLine] {
+	return func(yield func(api.BulkLine) bool) {
+		send := sync.OnceFunc(func() {
+			out.begin()
+			_ = http.NewResponseController(out.w).Flush() // the first result fails too
+		})
+		for line := range lines {
+			if send(); !yield(line) {
+				return
+			}
+		}
+	}
 }
 
 // checkBulkHeaders returns the idempotency key of a bulk write, or why its headers are wrong.
