@@ -163,6 +163,9 @@ func exchange(ctx context.Context, dir, method, path string, body io.Reader, dia
 	if api.CodeOf(err) == api.CodeForbidden {
 		return nil, err
 	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return nil, api.Errorf(api.CodeUnavailable, "the peer in %s did not answer in time; check whether it is suspended or its disk hangs: %w", dir, err)
+	}
 	if end, ok := datadir.LastExit(dir); err != nil && ok {
 		return nil, api.Errorf(api.CodeUnavailable, "no peer is running in %s: the last one exited with an error at %s: %s",
 			dir, end.At.Format(time.RFC3339), end.Reason)

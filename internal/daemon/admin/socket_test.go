@@ -83,3 +83,17 @@ func TestMayServe(t *testing.T) {
 		}
 	}
 }
+
+func TestFrozenPeerIsNotCalledStopped(t *testing.T) {
+	dir := t.TempDir()
+	listener, err := net.Listen("unix", filepath.Join(dir, datadir.SocketFile)) // the kernel accepts for a frozen process
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	if err := CheckReady(ctx, dir); api.CodeOf(err) != api.CodeUnavailable || !strings.Contains(err.Error(), "did not answer in time") {
+		t.Error(err)
+	}
+}

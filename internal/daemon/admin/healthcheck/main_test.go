@@ -13,7 +13,7 @@ import (
 )
 
 func TestIsReady(t *testing.T) {
-	if isReady(t.TempDir()) {
+	if isReady(t.Context(), t.TempDir()) {
 		t.Error("ready without a peer")
 	}
 	for status, want := range map[int]bool{http.StatusOK: true, http.StatusNoContent: true, http.StatusServiceUnavailable: false} {
@@ -27,7 +27,7 @@ func TestIsReady(t *testing.T) {
 		peer := &httptest.Server{Listener: listener, Config: &http.Server{Handler: routes}}
 		peer.Start()
 		t.Cleanup(peer.Close)
-		if got := isReady(dir); got != want {
+		if got := isReady(t.Context(), dir); got != want {
 			t.Errorf("status %d: ready is %t", status, got)
 		}
 	}
