@@ -26,7 +26,7 @@ const (
 	CodeUnsupported    Code = "unsupported"      // the peer recognizes the request but does not support it
 	CodeNoLeader       Code = "no_leader"        // there is no leader; nothing was written
 	CodeUnavailable    Code = "unavailable"      // a peer or one of its components is unreachable; nothing was changed
-	CodeUnknownOutcome Code = "unknown_outcome"  // leadership was lost during the commit, or all holders of an add restarted during it; the change may or may not take effect, and retrying with the same request ID is safe
+	CodeUnknownOutcome Code = "unknown_outcome"  // leadership was lost during the commit, or holders of an add failed during it and were not replaced; the change may or may not take effect, and retrying with the same request ID is safe
 	CodeNoSpace        Code = "no_space"         // the disk is full or has reached its reserve
 	CodeGone           Code = "gone"             // the requested data is no longer retained; the message says how to continue
 	CodeOverQuota      Code = "over_quota"       // the request would exceed the quota of its namespace; nothing was changed
