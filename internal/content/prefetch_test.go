@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content"
+	"github.com/holdfast-ipfs/holdfast/internal/restseam"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/restapi"
@@ -54,8 +55,9 @@ func TestDownloadOverlapsItsReadIndex(t *testing.T) {
 					defer permitted.Store(test.after)
 					return backoff.Sleep(ctx, test.index)
 				}
-				response := httptest.NewRecorder()
-				restapi.New(&fake.Service{}, nil, restapi.Config{Content: content.New(d.deps), Refresh: refresh}).ServeHTTP(response,
+				response, reader := httptest.NewRecorder(), content.New(d.deps)
+				config := restapi.Config{Content: reader, Refresh: refresh, Early: restseam.Early{Path: reader.Prefetch}}
+				restapi.New(&fake.Service{}, nil, config).ServeHTTP(response,
 					httptest.NewRequestWithContext(caller.Self(t.Context()), http.MethodGet, "/content/file/ipfs/"+root.Cid().String()+"/000/000", nil))
 				if took := time.Since(began).Truncate(time.Millisecond); took != test.want {
 					t.Errorf("took %s, want %s", took, test.want)
