@@ -54,6 +54,7 @@ func pipedOutput(t *testing.T, p *testPeer, ctl string) map[string]string {
 		}
 		var lines []string
 		for text := range strings.Lines(string(out)) {
+			text = strings.Replace(text, " 1 pin queued", " 0 pins queued", 1) // the last report may count the test's pin
 			lines = append(lines, strings.Join(strings.Fields(varying.ReplaceAllString(text, " ")), " "))
 		}
 		outputs[line] = fmt.Sprintf("exit %d\n%s", exitCode(err), strings.Join(lines, "\n"))
