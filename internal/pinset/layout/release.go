@@ -30,7 +30,7 @@ func (l Layout) MayRelease(others, leaving []api.PinInfoShort, wanted int) (Verd
 	}
 	if len(others) < wanted {
 		return Stuck, fmt.Sprintf("only %d other peers can hold the pin and %d are needed; "+
-			"restart the peers that are down, add peers, or lower its replication factors", len(others), wanted)
+			"restart the peers that are down, free space on full ones, add peers, or lower its replication factors", len(others), wanted)
 	}
 	if l.gainsNothingByWaiting(others, leaving) {
 		return Copied, ""
