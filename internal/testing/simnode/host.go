@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/connmgr"
+	"github.com/libp2p/go-libp2p/core/event"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/libp2p/go-libp2p/p2p/host/eventbus"
 	"github.com/multiformats/go-multiaddr"
 )
 
@@ -84,7 +86,10 @@ func (p p2pHost) ID() peer.ID                      { return p.h.id }
 func (p p2pHost) Addrs() []multiaddr.Multiaddr     { return []multiaddr.Multiaddr{p.h.at} }
 func (p p2pHost) Network() network.Network         { return p2pNetwork{h: p.h} }
 func (p p2pHost) ConnManager() connmgr.ConnManager { return connmgr.NullConnMgr{} }
-func (p p2pHost) Mux() protocol.Switch             { return noProtocols{} }
+
+// EventBus returns a bus without subscribers, because the simulation has no AutoNAT.
+func (p p2pHost) EventBus() event.Bus  { return eventbus.NewBus() }
+func (p p2pHost) Mux() protocol.Switch { return noProtocols{} }
 
 func (p p2pHost) Connect(ctx context.Context, to peer.AddrInfo) error {
 	return p.h.swarm.connect(ctx, p.h, to.ID)
