@@ -49,6 +49,9 @@ func BenchmarkDistance(b *testing.B) {
 			paired(b, func(b *testing.B, program string) { row.measure(startDistance(b, program, row.sites)) })
 		})
 	}
+	b.Run("limited", func(b *testing.B) {
+		paired(b, func(b *testing.B, program string) { startDistance(b, program, three, composeMemory).largeFiles() })
+	})
 }
 
 // distance is a private cluster in several zones. Requests go through a follower unless they say otherwise.
@@ -60,12 +63,12 @@ type distance struct {
 }
 
 // startDistance tags the fixture's zones as regions, in which each peer has a zone of its own.
-func startDistance(b *testing.B, program string, sites []fixture.Site) *distance {
+func startDistance(b *testing.B, program string, sites []fixture.Site, env ...string) *distance {
 	if program == "" {
 		program = serviceBin
 	}
 	d := &distance{b: b, Deployment: fixture.Start(b, fixture.Options{Bin: filepath.Dir(program), Dir: workDir(b), Bare: true,
-		Sites: sites, Link: regionLink, Env: append([]string{"CLUSTER_ALLOCATOR_SPREAD_BY=region,zone"}, regionSettings...),
+		Sites: sites, Link: regionLink, Env: slices.Concat([]string{"CLUSTER_ALLOCATOR_SPREAD_BY=region,zone"}, regionSettings, env),
 		Prepare: func(d *fixture.Deployment, p *fixture.Peer) {
 			p.Env = append(p.Env, "CLUSTER_TAGS=region="+p.Zone.Name+",zone="+p.Name)
 			setCongestionControl(d, p)

@@ -1,21 +1,28 @@
 package muxer
 
 import (
+	"math/bits"
 	"net"
 	"runtime/debug"
 
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/pbnjay/memory"
 
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
-// NewBounded is like New, but the receive windows of all streams together grow by at most 1/32 of the memory
-// limit. Each can grow to 16 MiB, which fills if its reader is slow. libp2p's own limits follow the machine's
+// NewBounded is like New, but the receive windows of its streams together grow by at most 1/32 of the memory
+// limit. Each can reach between 8 and 16 MiB, which fills if its reader is slow. libp2p's own limits follow the machine's
 // memory, and lowering them would also refuse new streams.
 func NewBounded() network.Multiplexer {
-	transport, limit := New(), debug.SetMemoryLimit(-1) // -1 only reads the limit
-	transport.InitialStreamWindowSize = initialWindow(limit)
-	return bounded{transport, share.NewBytes("memory for stream windows", limit/32)}
+	return newBounded(initialWindow(usableMemory()), debug.SetMemoryLimit(-1)/32) // -1 only reads the limit
+}
+
+func newBounded(initial uint32, growth int64) bounded {
+	transport := New()
+	transport.InitialStreamWindowSize = initial
+	transport.MaxStreamWindowSize = largestWindow(initial, transport.MaxStreamWindowSize)
+	return bounded{transport, share.NewBytes("memory for stream windows", growth)}
 }
 
 // initialWindow returns the first receive window of a stream: 1 MiB if the memory limit is at least 2 GiB, and
@@ -25,7 +32,28 @@ func NewBounded() network.Multiplexer {
 // large the window gets, a sender therefore has only half of the first one to send while an update travels, and
 // then waits.
 func initialWindow(memoryLimit int64) uint32 {
-	return uint32(min(max(memoryLimit/2048, 256<<10), 1<<20))
+	return uint32(min(max(memoryLimit/2048, Reservation), 1<<20))
+}
+
+// largestWindow returns the size that doubling the initial window reaches without exceeding the limit.
+//
+// The credit that yamux omits can add up to the entire previous window, and it sends an update only once half of
+// the new one is free. After a step that is less than a doubling, both ends would wait for each other for good.
+func largestWindow(initial, limit uint32) uint32 {
+	return initial << (bits.Len32(limit/initial) - 1)
+}
+
+// Reservation is the memory in bytes that yamux reserves for a new stream, whatever its window.
+const Reservation = 256 << 10
+
+func usableMemory() int64 { return min(debug.SetMemoryLimit(-1), int64(memory.TotalMemory())) }
+
+// MaxBlocked returns how many of the wanted streams may fill their first windows, which no budget counts. Together they
+// then hold at most their reservations, or five eighths of the memory.
+func MaxBlocked(wanted int) int { return maxBlocked(wanted, usableMemory()) }
+
+func maxBlocked(wanted int, memoryLimit int64) int {
+	return int(min(int64(wanted), max(int64(wanted)*Reservation, memoryLimit/8*5)/int64(initialWindow(memoryLimit))))
 }
 
 type bounded struct {
