@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/mesh"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/muxer"
 )
 
 // guestStreams limits a non-member's inbound streams: one request, and a few for libp2p itself.
@@ -78,8 +79,11 @@ func swarmLimits(connections int, guests *Gater) ([]libp2p.Option, error) {
 	scaled := rcmgr.DefaultLimits
 	libp2p.SetDefaultServiceLimits(&scaled)
 	setJoinLimits(&scaled)
-	setLendLimits(&scaled)
-	setAddLimits(&scaled)
+	setStreamBudget(&scaled, api.RPCProtocol, callStreams, 4*callStreams)
+	setStreamBudget(&scaled, api.LendProtocol, callStreams, 4*callStreams)
+	setStreamBudget(&scaled, api.BlocksProtocol, addStreams, muxer.MaxBlocked(4*addStreams)) // a slow disk blocks them
+	// The budgets share this memory. It also bounds the streams of non-members that the muxer has not handed over yet.
+	scaled.SystemBaseLimit.Memory += 8 * addStreams * muxer.Reservation
 	own := rcmgr.PartialLimitConfig{
 		System: rcmgr.ResourceLimits{FD: rcmgr.LimitVal(connections)},
 		// A stream is transient until its protocol is negotiated; allow for the streams of all non-members.
@@ -106,31 +110,29 @@ func addressLimits(guests *Gater) mesh.Limits {
 		Member: func(id peer.ID) bool { return guests != nil && guests.trust.Load() != nil && !guests.isGuest(id) }}
 }
 
-// setLendLimits sets the stream limits of the block fetch protocol, so that many members can fetch
-// from this peer at once. Each one is still bounded by its own concurrency and libp2p's per-peer limits.
-func setLendLimits(limits *rcmgr.ScalingLimitConfig) {
-	limits.AddProtocolLimit(protocol.ID(api.LendProtocol), streamLimit(4096, 256<<20), rcmgr.BaseLimitIncrease{})
-}
+// callStreams is the most calls, and the most fetches of blocks, between two peers in each direction. Each has a
+// stream for at least a round trip, so libp2p's default of 64 is too few for the clients of a distant peer, or a drain.
+const callStreams = 1024
 
 // addStreams is the most streams of added blocks between two peers, in each direction. It exceeds
 // the concurrent adds of a peer (512; see adder.Config.MaxMemory). An add has one stream to each
 // receiving peer until its pin is created.
 const addStreams = 640
 
-// setAddLimits gives the protocol that carries added blocks its own stream budget, so that adds do
-// not starve Raft and RPC, and a receiving peer does not refuse an add that the sender accepted.
-func setAddLimits(limits *rcmgr.ScalingLimitConfig) {
-	const window = 256 << 10 // the muxer's reservation per stream
+// setStreamBudget gives a protocol its own budget of streams, so that it does not starve Raft and the others, and a
+// peer does not refuse a request that the sender accepted.
+func setStreamBudget(limits *rcmgr.ScalingLimitConfig, id protocol.ID, perPeer, inbound int) {
 	grow := func(limit *rcmgr.BaseLimit, by rcmgr.BaseLimit) {
 		limit.Streams, limit.Memory = limit.Streams+by.Streams, limit.Memory+by.Memory
 		limit.StreamsInbound, limit.StreamsOutbound = limit.StreamsInbound+by.StreamsInbound, limit.StreamsOutbound+by.StreamsOutbound
 	}
-	one, all := streamLimit(addStreams, 2*addStreams*window), streamLimit(4*addStreams, 8*addStreams*window)
-	const holders = 16 // per add; the adder limits outgoing streams itself
-	all.StreamsOutbound, all.Streams = holders*addStreams, all.StreamsInbound+holders*addStreams
-	limits.AddProtocolPeerLimit(protocol.ID(api.BlocksProtocol), one, rcmgr.BaseLimitIncrease{})
-	limits.AddProtocolLimit(protocol.ID(api.BlocksProtocol), all, rcmgr.BaseLimitIncrease{})
+	one, all := streamLimit(perPeer, 2*int64(perPeer)*muxer.Reservation), streamLimit(inbound, 2*int64(inbound)*muxer.Reservation)
+	const holders = 16 // per request; the sender limits its requests itself
+	all.StreamsOutbound, all.Streams = holders*perPeer, all.StreamsInbound+holders*perPeer
+	limits.AddProtocolPeerLimit(id, one, rcmgr.BaseLimitIncrease{})
+	limits.AddProtocolLimit(id, all, rcmgr.BaseLimitIncrease{})
 	grow(&limits.PeerBaseLimit, one)
+	all.Memory = 0
 	grow(&limits.SystemBaseLimit, all)
 }
 
