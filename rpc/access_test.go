@@ -142,7 +142,7 @@ func TestAccess(t *testing.T) {
 	transport := NewTransport(caller)
 	open := map[Role]int{}
 	seen := 0
-	for name, object := range stubServices().objects(nil) {
+	for name, object := range stubServices().objects(&nodeService{}, nil) {
 		typ := reflect.TypeOf(object)
 		for i := range typ.NumMethod() {
 			method := typ.Method(i)

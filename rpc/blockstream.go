@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/writeowner"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 )
 
 // BlockStream sends blocks to one peer, with back-pressure. It is not safe for concurrent use.
@@ -214,7 +213,9 @@ func (s *nodeService) PutBlocks(ctx context.Context, in <-chan api.BlockBatch, o
 		return nil
 	}
 	defer release()
-	ctx, cancel := context.WithCancel(new(writescope.Scope).In(ctx))
+	ctx, end := s.scopes.begin(ctx, owner.ID)
+	defer end()
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var stored uint64
 	batches := readAhead(ctx, in)

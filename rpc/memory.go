@@ -38,7 +38,7 @@ func (m *Memory) Serve(self peer.ID, services Services, roleOf func(peer.ID) Rol
 	if m.peers == nil {
 		m.peers = make(map[peer.ID]*memoryPeer)
 	}
-	m.peers[self] = &memoryPeer{objects: services.objects(roleOf), roleOf: roleOf}
+	m.peers[self] = &memoryPeer{objects: services.objects(&nodeService{handler: services.Node}, roleOf), roleOf: roleOf}
 	return &memoryTransport{network: m, self: self}
 }
 

@@ -51,7 +51,10 @@ func errNoReuse() error {
 
 func noSurvey(yield func(reuse.Finding, error) bool) { yield(reuse.Finding{}, errNoReuse()) }
 
-type reuseService struct{ handler reuse.Peer }
+type reuseService struct {
+	handler reuse.Peer
+	scopes  *streamScopes
+}
 
 func (s *reuseService) Has(ctx context.Context, cids []api.Cid, out *Reply[[]bool]) error {
 	if s.handler == nil {
@@ -81,7 +84,7 @@ func (s *reuseService) Copy(ctx context.Context, r reuse.CopyRequest, out *Reply
 	if s.handler == nil {
 		return out.set(nil, errNoReuse())
 	}
-	return out.set(s.handler.Copy(ofSender(ctx), r))
+	return out.set(s.handler.Copy(s.scopes.join(ofSender(ctx), r.Lease), r))
 }
 
 func (s *reuseService) Survey(ctx context.Context, in <-chan reuse.Survey, out chan<- Frame[reuse.Finding]) error {

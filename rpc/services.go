@@ -321,7 +321,10 @@ func (s *monitorService) Report(ctx context.Context, in api.PeerReport, out *Rep
 	return out.set(s.handler.Receive(ctx, in.Peer, in))
 }
 
-type nodeService struct{ handler Node }
+type nodeService struct {
+	handler Node
+	scopes  streamScopes
+}
 
 func (s *nodeService) RepoStat(ctx context.Context, _ Nothing, out *Reply[api.RepoStat]) error {
 	return out.set(s.handler.LocalRepoStat(ctx))

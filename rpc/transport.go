@@ -46,7 +46,8 @@ func Serve(h host.Host, services Services, roleOf func(peer.ID) Role) (Transport
 	}
 	newJoinServer(services).register(h) // first, because callJoiner takes a peer with only gorpc for the first release
 	server := rpc.NewServer(guarded, protocol.ID(api.RPCProtocol), options...)
-	for name, object := range services.objects(roleOf) {
+	node := &nodeService{handler: services.Node}
+	for name, object := range services.objects(node, roleOf) {
 		if name == serviceJoiner || name == serviceReads {
 			continue
 		}
@@ -54,7 +55,7 @@ func Serve(h host.Host, services Services, roleOf func(peer.ID) Role) (Transport
 			return nil, fmt.Errorf("register rpc service %s: %w", name, err)
 		}
 	}
-	(&blockServer{host: guarded, roleOf: roleOf, node: &nodeService{handler: services.Node}, events: services.Events}).register()
+	(&blockServer{host: guarded, roleOf: roleOf, node: node, events: services.Events}).register()
 	h.SetStreamHandler(api.ReadsProtocol, readsServer{service: &readsService{handler: services.Reads}, roleOf: roleOf, events: services.Events}.serve)
 	h.SetStreamHandler(reportsProtocol, reportsServer{host: guarded, service: &monitorService{handler: services.Monitor}, events: services.Events}.serve)
 	h.SetStreamHandler(pinsProtocol, pinsServer{host: guarded, service: &clusterService{handler: services.Cluster, tracing: services.Tracing},
@@ -144,13 +145,13 @@ func isUnknownMethod(err error) bool {
 }
 
 // objects returns the service implementations by wire name.
-func (s Services) objects(roleOf func(peer.ID) Role) map[string]any {
+func (s Services) objects(node *nodeService, roleOf func(peer.ID) Role) map[string]any {
 	return map[string]any{
 		serviceCluster:    &clusterService{handler: s.Cluster, joiner: s.Joiner, tracing: s.Tracing},
 		serviceJoiner:     &joinerService{joiner: s.Joiner},
 		serviceTracker:    &trackerService{handler: s.Tracker},
 		serviceMonitor:    &monitorService{handler: s.Monitor},
-		serviceNode:       &nodeService{handler: s.Node},
+		serviceNode:       node,
 		serviceTracing:    &tracingService{handler: s.Tracing},
 		serviceFollows:    &followsService{handler: s.Follows},
 		serviceWorkers:    &workersService{list: s.Workers},
@@ -158,7 +159,7 @@ func (s Services) objects(roleOf func(peer.ID) Role) map[string]any {
 		serviceFetches:    &fetchesService{receiver: s.Receiver, state: s.FetchState, locate: s.Locate},
 		serviceDebug:      &debugService{files: s.Debug},
 		serviceOperations: &operationsService{registry: s.Operations, roleOf: roleOf, tracing: s.Tracing},
-		serviceReuse:      &reuseService{handler: s.Reuse},
+		serviceReuse:      &reuseService{handler: s.Reuse, scopes: &node.scopes},
 		serviceRelay:      &relayService{handler: s.Relay},
 		serviceReads:      &readsService{handler: s.Reads},
 	}
