@@ -165,6 +165,7 @@ func (m *Monitor) applyReport(s *peerStatus, report api.PeerReport, now time.Tim
 		m.signalChange() // placement avoids a stopped peer
 	}
 	s.view.Report, s.lastReport, s.unreported, s.reported = report, now, false, true
+	s.transit = m.deps.Health.Peers.RoundTrip(report.Peer) / 2
 	if report.NodeError != "" {
 		s.goodReports = 0
 		m.setState(s, s.stateWithoutNode(report, now, m.cfg.DownAfter), now)

@@ -115,6 +115,8 @@ type peerStatus struct {
 	duplicates     duplicateDetector
 	settings       receivedSettings
 
+	transit time.Duration // how long the last report took to arrive: half a round trip
+
 	published api.PeerView // the view at revision
 	revision  uint64       // the revision of its last change; 0 before the first digest
 	reported  bool         // a report has arrived that was not compared with published yet

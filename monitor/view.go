@@ -103,7 +103,7 @@ func (m *Monitor) viewOf(s *peerStatus, now, wall time.Time) api.PeerView {
 	view.Silent, view.Stopped = now.Sub(s.lastReport), m.shutdowns[view.Report.Peer].since
 	if reported := view.Report.Wall; !reported.IsZero() && view.Report.Peer != m.cfg.Self {
 		// Advance the reported time by its age and compare it with the current clock, which may just have been set.
-		view.Skew = reported.Add(view.Silent).Sub(wall)
+		view.Skew = reported.Add(s.transit + view.Silent).Sub(wall)
 	}
 	return view
 }

@@ -41,6 +41,17 @@ func (t *Table) UseRoundTrips(roundTrip func(peer.ID) time.Duration) {
 	t.location.roundTrip = roundTrip
 }
 
+// RoundTrip returns the measured round trip to a member, or 0.
+func (t *Table) RoundTrip(member peer.ID) time.Duration {
+	t.mu.Lock()
+	roundTrip := t.location.roundTrip
+	t.mu.Unlock()
+	if roundTrip == nil {
+		return 0
+	}
+	return roundTrip(member)
+}
+
 // UseNearby makes Order prefer the listed members. It is for a node that gets no tags from a cluster peer.
 func (t *Table) UseNearby(nearby func() []peer.ID) {
 	t.mu.Lock()
