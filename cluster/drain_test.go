@@ -222,6 +222,7 @@ func TestDrainCancelled(t *testing.T) {
 		if got := f.drain(api.DrainRequest{Peer: testPeer(1), Cancel: true}); got.Draining || got.Done {
 			t.Errorf("cancelled: %+v", got)
 		}
+		synctest.Wait() // a move that was decided before the cancellation may commit after it
 		left := f.state.Stats().Peers[testPeer(1)]
 		stop()
 		stop = f.lead()
@@ -271,6 +272,10 @@ func TestDrainRefused(t *testing.T) {
 	}
 	f.setState(2, api.PeerUp)
 	f.change(0, func(v *api.PeerView) { v.Report.FreeBytes = 0 })
+	if err := drain(1); api.CodeOf(err) != api.CodeConflict || strings.Count(err.Error(), "is not usable: it has no free space") != 1 ||
+		!strings.Contains(err.Error(), testPeer(0).String()) {
+		t.Errorf("with one full peer: %v", err)
+	}
 	f.change(2, func(v *api.PeerView) { v.Report.FreeBytes = 0 })
 	if err := drain(1); api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "no other peer can take the pins") {
 		t.Errorf("with full peers: %v", err)

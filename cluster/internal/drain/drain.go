@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/dustin/go-humanize"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/allocator"
@@ -174,8 +175,27 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 		return nil
 	}
 	return api.Errorf(api.CodeConflict, "draining %s would leave %d pins below their minimum replicas, "+
-		"because only %d other peers can take them: %s%s. Add peers, or pin these again with a lower --replication-min",
-		id, unplaceable, len(usable), strings.Join(examples, ", "), relocate.AndMore(unplaceable-len(examples)))
+		"because only %d other peers can take them: %s%s%s. Add or repair peers, or pin these again with a lower --replication-min",
+		id, unplaceable, len(usable), strings.Join(examples, ", "), relocate.AndMore(unplaceable-len(examples)),
+		d.whyUnusable(0, func(c allocator.Candidate) bool { return c.ID == id }))
+}
+
+// whyUnusable continues a message with the reasons why peers cannot take a pin of a size in bytes, apart from those that
+// are draining or that skip selects. It returns "" if it knows none.
+func (d *Drainer) whyUnusable(size uint64, skip func(allocator.Candidate) bool) string {
+	var reasons []string
+	candidates, _ := d.Pins.Look(nil)
+	for _, c := range candidates {
+		switch {
+		case c.Leaving || skip(c):
+		case !c.Usable && c.Why != "":
+			reasons = append(reasons, fmt.Sprintf("; %s is not usable: %s", d.Peers.Called(c.ID), c.Why))
+		case c.Usable && !c.HasRoom(&allocator.Request{Bytes: size}):
+			reasons = append(reasons, fmt.Sprintf("; %s has no space for its %s", d.Peers.Called(c.ID), humanize.IBytes(size)))
+		}
+	}
+	shown := min(len(reasons), relocate.MaxExamples)
+	return strings.Join(reasons[:shown], "") + relocate.AndMore(len(reasons)-shown)
 }
 
 // claimant says where the operator finds a claim that needs more than a number of replicas. It returns "" for a plain pin.

@@ -282,7 +282,12 @@ func (d *source) compare(pin api.Pin, reports copies.Reports, empty map[peer.ID]
 			}
 		}
 	}
-	return layout.Of(pin).MayRelease(others, leaving, max(lo, min(hi, len(others)+away)))
+	wanted := max(lo, min(hi, len(others)+away))
+	verdict, why := layout.Of(pin).MayRelease(others, leaving, wanted)
+	if len(others) < wanted {
+		why += d.whyUnusable(reports.Bytes, func(c allocator.Candidate) bool { return c.Live && pin.AllocatedTo(c.ID) })
+	}
+	return verdict, why
 }
 
 // mayHaveCopy is false for a holder that found no block of a pin, or cannot store all of it.

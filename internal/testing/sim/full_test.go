@@ -67,7 +67,7 @@ func TestDrainWithoutSpace(t *testing.T) {
 		})
 		time.Sleep(5 * time.Minute)
 		c.must(c.requestDrain(api.DrainRequest{Peer: p.ID}, &now))
-		if now.Done || now.PinsLeft == 0 || len(now.Problems) == 0 || !strings.Contains(now.Problems[0].Error, "space") {
+		if now.Done || now.PinsLeft == 0 || len(now.Problems) == 0 || !namesFullPeer(now.Problems[0].Error) {
 			t.Errorf("the drain says %+v", now)
 		}
 		for _, other := range c.others(p) {
@@ -77,6 +77,11 @@ func TestDrainWithoutSpace(t *testing.T) {
 		stop()
 		c.until("two copies of each pin", func() error { return c.onTwo(drainedPins, p) })
 	})
+}
+
+// namesFullPeer reports whether a message gives lack of space as a cause, and not only among the remedies.
+func namesFullPeer(message string) bool {
+	return strings.Contains(message, "no free space") || strings.Contains(message, "no space for")
 }
 
 // If a peer reports free space but rejects pins, the rebalance moves them elsewhere and finishes.
