@@ -182,8 +182,10 @@ func (m *promises) convert(s Step) {
 		},
 			func(c *claim) { c.takeForms(forms|c.forms.codes(), false) })
 	}
-	// A follow may pin a removed version again only after the conversion.
-	m.allowForms(func(id claimID, c claim) bool { return id.item == s.Item && id.is(byFollow) && c.doubt }, whole)
+	// A follow may pin a removed version again only after the conversion, and so may a name after a takedown.
+	m.allowForms(func(id claimID, c claim) bool {
+		return id.item == s.Item && c.doubt && (id.is(byFollow) || id.is(byName) && c.source == nowhere)
+	}, whole)
 }
 
 // lacksPeersFor reports whether one of the forms is a code that a loss may have left without its peers. Only a drain

@@ -25,6 +25,7 @@ type answers struct {
 	refusals []string // error codes
 	repeated bool     // one has failed without a refusal
 	quorum   bool     // a drain was refused after a loss that leaves the quorum in doubt
+	unowned  bool     // a pin had no source but blocks that no claim keeps
 }
 
 // account is what a namespace sees beside its items.
@@ -54,9 +55,15 @@ func (r *run) performAndCompare(s Step) bool {
 	unsure = unsure || r.Property == Isolated && s.Namespace == "" && (s.Kind != "drain" || r.codeStopsDrain())
 	// A namespace's own code is accepted without its peers only until the leader notices their loss.
 	unsure = unsure || s.Kind == "ipfs pin update" && r.lacksPeersFor(r.formsOf(pinsOf(s.Namespace, s.Old)))
+	// Such blocks survive no loss, and a peer that rots may have some in one form and none in another.
+	if compares && want.unowned && !r.covers(s.Item) {
+		return false
+	}
+	unowned := r.needsUnownedBlocks(s)
 	if !r.perform(s) {
 		return !compares
 	}
+	r.answers.unowned = unowned
 	slices.Sort(r.answers.refusals)
 	got := r.answers
 	switch {
@@ -71,6 +78,15 @@ func (r *run) performAndCompare(s Step) bool {
 		r.fail(Different, s.id(), "a request fails, and does not in the first run")
 	}
 	return r.compare(s)
+}
+
+// needsUnownedBlocks reports whether a step pins content that neither the claims nor the outside node have in full.
+func (r *run) needsUnownedBlocks(s Step) bool {
+	if r.Property != SameInEveryForm || s.Outside || s.Kind != "pin" && s.Kind != "bulk" {
+		return false
+	}
+	claimsOnly := promises{pool: r.pool, claims: r.claims}
+	return !claimsOnly.covers(s.Item)
 }
 
 // compare waits until the cluster is at rest. The first run then records what users see, and a later one waits for that.
