@@ -70,7 +70,11 @@ func TestReturningZoneCancelsItsReplacements(t *testing.T) {
 
 func cutZoneBriefly(d movedDAG, newLeader bool) {
 	zone := d.firstHolder().number % 3
-	away, stay := []*Peer{d.Peers()[zone], d.Peers()[zone+3]}, []*Peer{d.Peers()[(zone+1)%3], d.Peers()[(zone+2)%3]}
+	away := []*Peer{d.Peers()[zone], d.Peers()[zone+3]}
+	stay := slices.DeleteFunc(d.voters(), func(p *Peer) bool { return slices.Contains(away, p) }) // either peer of a zone can be its voter
+	if len(stay) != 2 {
+		d.t.Fatalf("the other two zones have %d voters", len(stay))
+	}
 	d.MakeLeader(stay[0])
 	before, writes := d.holdersByPart(), d.slowWrites(shortOutage)
 	for _, p := range away {
