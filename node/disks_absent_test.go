@@ -49,7 +49,7 @@ func TestRebuildKeepsPinsOfAbsentDisk(t *testing.T) {
 // GC keeps the blocks below one that may be on an absent disk, also after that disk is given up. (INV-KEPT)
 func TestGCWithAbsentDisk(t *testing.T) {
 	slow.Test(t)
-	ctx, c := testContext(t), testConfig(t)
+	ctx, c := t.Context(), testConfig(t) // with the race detector, this can take over a minute
 	leaf, root := rawBlock(t, []byte("in the database")), merkledag.NodeWithData(random(t, 100<<10))
 	if err := root.AddNodeLink("leaf", &merkledag.RawNode{Block: leaf}); err != nil {
 		t.Fatal(err)

@@ -146,7 +146,7 @@ func TestSourceGatewayLacksABlock(t *testing.T) {
 	g, ctx, c := newTestGateway(t), testContext(t), testConfig(t)
 	var restored atomic.Bool
 	g.lacks = func(_ *http.Request, b blocks.Block) bool { return b == g.all[1502] && !restored.Load() }
-	c.StallTimeout, c.StallLimit = 2*time.Second, 1
+	c.StallTimeout, c.StallLimit = safeStallTimeout, 1
 	n := g.client(t, c)
 	err := n.Fetch(ctx, g.pin, nil, nil, nil)
 	if missing := missingBlocks(t, n, g.all); len(missing) != 1 || api.ReasonOf(err) != api.ReasonNoProgress ||

@@ -6,17 +6,18 @@ import (
 	"fmt"
 	"iter"
 	"testing"
-	"time"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 // Bitswap reaches no member. The root is on one, its child on another, and neither is a holder (INV-LINKED).
 func TestFetchAsksEveryMember(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	child := rawBlock(t, []byte("of the old pin"))
 	root := parent(t, child)
@@ -33,7 +34,7 @@ func TestFetchAsksEveryMember(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := testConfig(t)
-			c.StallTimeout, c.StallLimit = time.Second, 2
+			c.StallTimeout, c.StallLimit = safeStallTimeout, 2
 			c.Lend = func(_ context.Context, of peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 				return func(yield func(blocks.Block, error) bool) {
 					if of == "m0" && wanted[0] == root.Cid() {

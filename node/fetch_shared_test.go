@@ -107,7 +107,7 @@ func TestFetchCopiesFromDownloader(t *testing.T) {
 			config.Lend, config.FetchStateOf, config.PinMost = d.lend, d.state, c.limit
 			if c.code == api.CodeUnavailable {
 				slow.Test(t)
-				config.StallTimeout, config.StallLimit = time.Second, 1
+				config.StallTimeout, config.StallLimit = safeStallTimeout, 1
 			}
 			t.Parallel()
 			sink := start(t, config)

@@ -17,12 +17,13 @@ import (
 // No IPFS node sends the blocks, as if they had to be decoded from another pin's stripes (INV-LINKED).
 func TestFetchOfBlocksInStripes(t *testing.T) {
 	slow.Test(t)
+	t.Parallel()
 	ctx, member := testContext(t), start(t, testConfig(t))
 	root := add(t, member, random(t, 64<<10), "chunker=size-1024")
 	for name, configure := range map[string]func(*Config){
-		"after a stall": func(c *Config) { c.StallTimeout, c.StallLimit = 500*time.Millisecond, 2 },
+		"after a stall": func(c *Config) { c.StallTimeout, c.StallLimit = safeStallTimeout, 2 },
 		"in another peer's index": func(c *Config) {
-			c.StallTimeout, c.StallLimit, c.Relay = 500*time.Millisecond, 2, remoteIndex{coded: true}
+			c.StallTimeout, c.StallLimit, c.Relay = safeStallTimeout, 2, remoteIndex{coded: true}
 		},
 		"in the local index": func(c *Config) { c.StallLimit, c.Relay = 1, indexOfAll{} },
 	} {

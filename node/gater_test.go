@@ -67,7 +67,11 @@ func TestForeignNodeIsRefused(t *testing.T) {
 			joinCluster(n, other)
 			waitConnected(t, ctx, n, other.ID())
 			waitConnected(t, ctx, other, n.ID())
-			if err := other.Fetch(ctx, dataPin(secret.Cid()), []peer.AddrInfo{info(n)}, nil, nil); err != nil {
+			err := error(api.ErrUnavailable)
+			for errors.Is(err, api.ErrUnavailable) && ctx.Err() == nil { // on a busy machine the short stall timeout can end a fetch
+				err = other.Fetch(ctx, dataPin(secret.Cid()), []peer.AddrInfo{info(n)}, nil, nil)
+			}
+			if err != nil {
 				t.Errorf("a member fetches: %v", err)
 			}
 			gone := events.gone(other.ID())

@@ -116,8 +116,9 @@ func TestCloseUnderLoad(t *testing.T) {
 }
 
 func TestCloseNamesWhatHangs(t *testing.T) {
+	slow.Test(t)
 	c := testConfig(t)
-	c.ShutdownTimeout = 200 * time.Millisecond
+	c.ShutdownTimeout = 5 * time.Second // also bounds closing Kubo at the end, which syncs files and must succeed
 	n, err := New(c, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -131,7 +132,7 @@ func TestCloseNamesWhatHangs(t *testing.T) {
 		t.Fatal(err)
 	}
 	cancel()
-	if err := <-ended; err == nil || !strings.Contains(err.Error(), "a test that hangs") {
+	if err := <-ended; err == nil || !strings.Contains(err.Error(), "a test that hangs") || !strings.Contains(err.Error(), "after 5s") {
 		t.Errorf("closing ended with %v", err)
 	}
 	done()

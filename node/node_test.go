@@ -107,6 +107,9 @@ func joinCluster(nodes ...*Node) {
 	}
 }
 
+// safeStallTimeout is for tests in which one session must stall, and another must not, even on a busy machine.
+const safeStallTimeout = 4 * time.Second
+
 func testContext(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	t.Cleanup(cancel)

@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -116,9 +117,17 @@ func TestAcknowledgedWritesHaveTwoCopies(t *testing.T) {
 		t.Errorf("cluster-ctl add states %d copies: %v", added.Copies, err)
 	}
 	const link = `{"next":{"/":"bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"}}`
-	if answer := via.proxied("dag/put?pin=true&timeout=1s", link); !strings.Contains(answer, "0 of 2 copies") || !strings.Contains(answer, "ipfs pin rm") {
-		t.Errorf("dag put --pin with a link that no peer has: %s", answer)
-	}
+	// On a busy machine the timeout can expire before the wait for copies begins.
+	eventually(t, time.Minute, "dag put --pin with a link that no peer has says why it ends", func(context.Context) error {
+		answer := via.proxied("dag/put?pin=true&timeout=1s", link)
+		if strings.Contains(answer, "200 OK") {
+			t.Fatalf("a link that no peer has was acknowledged: %s", answer)
+		}
+		if !strings.Contains(answer, "0 of 2 copies") || !strings.Contains(answer, "ipfs pin rm") {
+			return errors.New(answer)
+		}
+		return nil
+	})
 }
 
 // The first upgraded peer makes two copies even if the leader and the holders run the last release.

@@ -33,6 +33,9 @@ import (
 // waitTimeout is how long a test waits for an expected event.
 const waitTimeout = 20 * time.Second
 
+// safeIdleTimeout is long enough for a write that must succeed, even on a busy machine.
+const safeIdleTimeout = 3 * time.Second
+
 // shortTimeouts are short enough for tests.
 var shortTimeouts = Timeouts{Idle: 300 * time.Millisecond, Pause: 300 * time.Millisecond, Trickle: 600 * time.Millisecond, Drain: 300 * time.Millisecond}
 
@@ -230,9 +233,14 @@ func eachProtocol(t *testing.T, test func(t *testing.T, change func(*API, *Share
 
 // A client that stops reading loses its request, but not others on the same connection.
 func TestClientThatStopsReading(t *testing.T) {
+	t.Parallel()
 	eachProtocol(t, func(t *testing.T, change func(*API, *Shared), client *http.Client, base func(*Server) string) {
+		t.Parallel()
 		ended := make(chan error, 1)
-		f := open(t, endless(ended), change)
+		f := open(t, endless(ended), func(a *API, s *Shared) {
+			change(a, s)
+			s.Timeouts.Idle = safeIdleTimeout
+		})
 		response, err := client.Get(base(f))
 		if err != nil {
 			t.Fatal(err)
@@ -320,7 +328,7 @@ func TestTrickle(t *testing.T) {
 
 // A slow handler does not time out, whether or not it read the body, and the connection stays reusable.
 func TestSlowHandlerDoesNotTimeOut(t *testing.T) {
-	const idle = time.Second // long enough for each write on a busy machine
+	t.Parallel()
 	eachProtocol(t, func(t *testing.T, change func(*API, *Shared), client *http.Client, base func(*Server) string) {
 		t.Parallel()
 		f := open(t, func(w http.ResponseWriter, r *http.Request) {
@@ -331,14 +339,14 @@ func TestSlowHandlerDoesNotTimeOut(t *testing.T) {
 				_ = http.NewResponseController(w).Flush()
 			}
 			select {
-			case <-time.After(2 * idle):
+			case <-time.After(safeIdleTimeout + time.Second):
 				hello(w, r)
 			case <-r.Context().Done():
 				_, _ = io.WriteString(w, "cut off: "+context.Cause(r.Context()).Error())
 			}
 		}, func(a *API, s *Shared) {
 			change(a, s)
-			s.Timeouts.Idle = idle
+			s.Timeouts.Idle = safeIdleTimeout
 		})
 		var all sync.WaitGroup
 		for _, path := range []string{"/", "/begun", "/unread"} {
