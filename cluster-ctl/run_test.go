@@ -5,11 +5,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 	"mime/multipart"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -176,6 +178,26 @@ func TestMassUnpinPrompt(t *testing.T) {
 	}
 	if code, text := run("y\n", "pin", "rm", "--ns", id); code != exitOK || len(fake.pins) != 0 {
 		t.Errorf("with a yes: %d, %s", code, text)
+	}
+}
+
+func TestLinesSentBeforeARefusalAreCounted(t *testing.T) {
+	cluster, massive, small := newFakeCluster(), rawCid(t, "massive"), rawCid(t, "small")
+	for name, id := range map[string]api.Cid{"massive": massive, "small": small} {
+		if _, err := cluster.Pin(t.Context(), api.PinRequest{Cid: id, Options: api.PinOptions{Name: name}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	service := &fake.Service{OnBulk: func(lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult] {
+		return cluster.Bulk(t.Context(), slices.Values(slices.Collect(lines))) // no result until all lines have arrived
+	}}
+	server := httptest.NewServer(restapi.New(service, service, restapi.Config{}))
+	defer server.Close()
+	var out bytes.Buffer
+	p := &program{in: strings.NewReader(massive.String() + "\n" + small.String() + "\n"), Screen: show.Screen{Out: &out, Err: &out}}
+	code := p.run(t.Context(), []string{"cluster-ctl", "--host", server.URL, "pin", "rm", "--from", "-"})
+	if code != exitPeerError || !strings.Contains(out.String(), "stopped for a confirmation: 1 done, 0 failed") {
+		t.Errorf("exit code %d: %s", code, &out)
 	}
 }
 

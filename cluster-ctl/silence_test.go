@@ -2,6 +2,7 @@ package main
 
 import (
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,9 +11,27 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 )
 
+// lockedText collects what a timer writes while the test reads it. Sleeping does not order the two.
+type lockedText struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *lockedText) Write(data []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(data)
+}
+
+func (l *lockedText) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
 func TestSyncSaysThatItWaitsForThePeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var out strings.Builder
+		var out lockedText
 		var options dirsync.Options
 		done := (&program{Screen: show.Screen{Err: &out}}).showSync(&options, false)
 		after := func(step string, pause time.Duration, notices int) {
