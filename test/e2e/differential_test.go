@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -61,6 +62,7 @@ type side struct {
 	// For the current script:
 	dir, namespace string
 	env            []string
+	bulkUnpin      bool // it has unpinned in bulk, which puts different CIDs into the trash in any order
 }
 
 // startSides returns the release, and then this tree with its own client and with that of the release.
@@ -124,7 +126,7 @@ write() { mkdir -p "$(dirname "$1")" && rm -f "$1" && printf %s "${2:+$NAMESPACE
 // the peer has, and the directory "site" has three small files.
 func (s *side) prepare(script script, number int) {
 	t := s.peer.t
-	s.dir, s.namespace = t.TempDir(), fmt.Sprint("script", number)
+	s.dir, s.namespace, s.bulkUnpin = t.TempDir(), fmt.Sprint("script", number), false
 	token := ""
 	if script.operator {
 		s.namespace = "default"
@@ -170,6 +172,9 @@ func (s *side) run(line string) outcome {
 	targets := s.targets()
 	stdout, code := s.shell(line)
 	result := outcome{"exit": strconv.Itoa(code)}
+	if line == "ctl trash ls" && s.bulkUnpin && code == 0 {
+		stdout = s.sortByCid(stdout)
+	}
 	if !strings.HasPrefix(line, "text ") && code == 0 {
 		result.add("output", stdout)
 	}
@@ -186,10 +191,32 @@ func (s *side) run(line string) outcome {
 		return nil
 	})
 	s.awaitRelease(targets)
+	s.bulkUnpin = s.bulkUnpin || strings.Contains(line, "pin rm") && strings.Contains(line, "--from")
 	for name, route := range map[string]string{"pins": "/allocations?", "trash": "/trash?", "names": "/owned-names?", "namespace": "/namespaces/" + s.namespace} {
-		result.add(name, s.get(s.peer.t.Context(), route))
+		listing := s.get(s.peer.t.Context(), route)
+		if name == "trash" && s.bulkUnpin {
+			listing = s.sortByCid(listing)
+		}
+		result.add(name, listing)
 	}
 	return result
+}
+
+// sortByCid reorders the entries of a listing of the trash. Those of one CID keep their order.
+func (s *side) sortByCid(listing []byte) (sorted []byte) {
+	byCid := map[string][]byte{}
+	for decoder := json.NewDecoder(bytes.NewReader(listing)); decoder.More(); {
+		var text json.RawMessage
+		var entry struct{ Cid string }
+		if decoder.Decode(&text) != nil || json.Unmarshal(text, &entry) != nil || entry.Cid == "" {
+			s.peer.t.Fatalf("%s: an entry has no CID: %s", s.name, listing)
+		}
+		byCid[entry.Cid] = append(byCid[entry.Cid], text...)
+	}
+	for _, id := range slices.Sorted(maps.Keys(byCid)) {
+		sorted = append(sorted, byCid[id]...)
+	}
+	return sorted
 }
 
 // targets returns the paths that the names of the namespace pin.
