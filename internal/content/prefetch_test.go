@@ -72,3 +72,17 @@ func TestDownloadOverlapsItsReadIndex(t *testing.T) {
 		})
 	}
 }
+
+func TestPrefetchNeedsACaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistant(t)
+		path := api.Path("/ipfs/" + d.numbered(d.chunked([]byte("the file's bytes"))).Cid().String() + "/000")
+		fetches := func(ctx context.Context) bool {
+			content.New(d.deps).Prefetch(ctx, path, func() { time.Sleep(3 * roundTrip) })()
+			return d.sent.Load() > 0
+		}
+		if without, with := fetches(t.Context()), fetches(caller.Self(t.Context())); without || !with {
+			t.Errorf("fetched without a caller: %t, with one: %t", without, with)
+		}
+	})
+}

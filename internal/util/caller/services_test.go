@@ -50,7 +50,7 @@ func TestServicesRefuseAMissingCaller(t *testing.T) {
 	checkRefusals(t, s.Follows(nil))
 	checkRefusals(t, &follow.Service{})
 	checkRefusals(t, &mirror.Publisher{}, "Lead")
-	checkRefusals(t, &content.Reader{}, "Prefetch") // it has no result, and reads only through Stat
+	checkRefusals(t, &content.Reader{}, "Prefetch") // it has no result; see TestPrefetchNeedsACaller
 	checkRefusals(t, &overview.Service{}, "Run")
 	// AddByURL and ServeRelayed take the caller from the request; Reserved is the adder's accounting.
 	checkRefusals(t, &upload.Service{}, "Run", "AddByURL", "ServeRelayed", "Reserved")
