@@ -63,6 +63,25 @@ func BenchmarkAgainstRelease(b *testing.B) {
 	}
 }
 
+// BenchmarkLeaderPinsAgainstRelease is like BenchmarkAgainstRelease for the work of BenchmarkSinglePins on three peers.
+func BenchmarkLeaderPinsAgainstRelease(b *testing.B) {
+	for name, cidOf := range map[string]func(testing.TB, uint64, uint64) api.Cid{"inline": inlineCid, "missing": rawCid} {
+		b.Run(name, func(b *testing.B) {
+			clusters := []*testCluster{newLargeCluster(b, baselineProgram(b), 3), newLargeCluster(b, "", 3)}
+			leaderOf := map[*testPeer]*testPeer{}
+			for _, c := range clusters {
+				for _, p := range c.peers {
+					leaderOf[p] = c.leader()
+				}
+			}
+			workload{name, 64, 2000, func(p *testPeer, n uint64) error {
+				_, err := leaderOf[p].rest.Pin(b.Context(), cidOf(b, 4, n), api.PinOptions{})
+				return err
+			}}.compare(b, clusters)
+		})
+	}
+}
+
 func numberedContent(n uint64, size int) []byte {
 	var seed [32]byte
 	binary.BigEndian.PutUint64(seed[:], n)
