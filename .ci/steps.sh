@@ -34,7 +34,7 @@ excerpt() {
         awk 'NR == FNR { if ($1 == "---" && $2 == "FAIL:") failed[$3]; next }
             $1 == "===" { test = $3; next }
             $1 == "---" { if ($2 == "FAIL:") print; next }
-            test in failed && !/ level=| \+0000\] / && lines[test]++ < 60' "$1" "$1"
+            test in failed && !/ level=| \+0000\] | \[(warn|error)\] [0-9]+#/ && lines[test]++ < 60' "$1" "$1"
         grep -E -A 15 '^panic:' "$1" || true
     else
         grep -E -A 15 '^ *--- FAIL|^panic:|^# |^WARNING: DATA RACE' "$1" || tail -n 40 "$1"
