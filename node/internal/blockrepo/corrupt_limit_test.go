@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -20,7 +23,7 @@ type recordStore struct {
 	ds.Batching
 	lookups, reads int
 	getErr, putErr error // for records
-	sync           func()
+	sync, put      func()
 }
 
 func (s *recordStore) Get(ctx context.Context, key ds.Key) ([]byte, error) {
@@ -36,6 +39,7 @@ func (s *recordStore) Put(ctx context.Context, key ds.Key, value []byte) error {
 	if !isBlock(key) && s.putErr != nil {
 		return s.putErr
 	}
+	defer s.put()
 	return s.Batching.Put(ctx, key, value)
 }
 
@@ -53,7 +57,7 @@ type badDisk struct {
 }
 
 func newBadDisk(t *testing.T, extra int) *badDisk {
-	d := &badDisk{t: t, inner: &recordStore{Batching: ds.NewMapDatastore(), sync: func() {}}}
+	d := &badDisk{t: t, inner: &recordStore{Batching: ds.NewMapDatastore(), sync: func() {}, put: func() {}}}
 	for i := range maxCorruptBlocks + extra {
 		d.blocks = append(d.blocks, blocks.NewBlock(fmt.Append(nil, "block ", i)))
 	}
@@ -159,9 +163,34 @@ func TestCorruptBlocksBeyondTheLimitWithFailingRecords(t *testing.T) {
 	d.inner.putErr = nil
 	d.expectStored(false, unwritten)
 
+	d.rereads.next = time.Now().Add(time.Hour)                // a reread would wait for the sync that calls it
 	d.inner.sync = func() { d.expectStored(false, unlisted) } // until the repair is durable
 	must(t, d.Put(ctx, Key(unlisted.Cid()), unlisted.RawData()))
 	d.expectStored(true, unlisted)
+}
+
+// A reread finds the new bytes of a block before their sync ends.
+func TestRereadWaitsForTheSyncOfARepair(t *testing.T) {
+	ctx, d := t.Context(), newBadDisk(t, 0)
+	block := d.blocks[0]
+	d.rot(block)
+	var reader sync.WaitGroup
+	var durable atomic.Bool
+	d.inner.sync = sync.OnceFunc(func() {
+		rewritten := make(chan struct{})
+		d.inner.put = func() { close(rewritten) }
+		reader.Go(func() {
+			if has, err := d.Has(ctx, Key(block.Cid())); !has || err != nil || !durable.Load() {
+				t.Errorf("stored: %v, %v; durable: %v", has, err, durable.Load())
+			}
+		})
+		<-rewritten
+		runtime.Gosched() // a reader that does not wait can finish now
+		durable.Store(true)
+	})
+	must(t, d.Put(ctx, Key(block.Cid()), block.RawData()))
+	reader.Wait()
+	d.expectCount(0)
 }
 
 func TestLostBlocksBeyondTheLimitReturn(t *testing.T) {
