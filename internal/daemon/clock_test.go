@@ -141,13 +141,13 @@ func TestWrongClock(t *testing.T) {
 		if !near(token.ExpiresAt, time.Hour) || !near(upload.ExpiresAt, time.Hour) || !near(told.Time, 0) {
 			t.Errorf("peer %d: at %s, a token expires at %s and a URL at %s", wrong, told.Time, token.ExpiresAt, upload.ExpiresAt)
 		}
-		before := founder.state.Applied()
+		before := peers[wrong].state.Applied()
 		for _, url := range []string{rest + upload.Path, rest + "/add?expire-in=1h", proxy + "/api/v0/add?expire-in=1h",
 			rest + "/pins/" + numbered(t, wrong).String() + "?expire-in=1h"} {
 			post(url)
 		}
 		right := 0
-		for pin, err := range founder.cluster.Allocations(t.Context(), api.PinFilter{}) {
+		for pin, err := range peers[wrong].cluster.Allocations(t.Context(), api.PinFilter{}) { // another peer may lag
 			if err == nil && pin.Revision > before && near(pin.Timestamp, 0) && near(pin.ExpireAt, time.Hour) {
 				right++
 			}
