@@ -75,9 +75,18 @@ func (r *gatewayReread) step(ctx context.Context, c cid.Cid) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	b, end := r.receive(ctx, c, !known, func(ctx context.Context) blocks.Block { return r.car.Get(ctx, c, known) })
+	probe := c
+	if known { // only a missing block shows that bitswap can take over
+		probe = cid.Undef
+	}
+	b, end := r.receive(ctx, probe, func(ctx context.Context) blocks.Block { return r.car.Get(ctx, c, known) })
 	if b == nil {
 		return false, end
+	}
+	if end != nil { // bitswap was faster
+		r.car.Abandon()
+		r.countPrefetched([]blocks.Block{b})
+		return false, cmp.Or(r.keep(ctx, b), end)
 	}
 	if err := r.order.Visit(b); err != nil {
 		return false, err
@@ -86,7 +95,7 @@ func (r *gatewayReread) step(ctx context.Context, c cid.Cid) (bool, error) {
 		return true, r.pass(ctx, b)
 	}
 	r.countPrefetched([]blocks.Block{b})
-	return true, cmp.Or(r.keep(ctx, b), end)
+	return true, r.keep(ctx, b)
 }
 
 // pass shows the tracker and the other holders that the download goes on. Now and then it lets the traversal
@@ -98,8 +107,5 @@ func (r *gatewayReread) pass(ctx context.Context, b blocks.Block) error {
 		return nil
 	}
 	r.passed = 0
-	if err := r.write(ctx); err != nil {
-		return err
-	}
-	return r.visitPrefetched(ctx)
+	return r.catchUp(ctx)
 }

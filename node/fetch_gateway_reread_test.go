@@ -13,6 +13,7 @@ import (
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
@@ -270,5 +271,64 @@ func TestSourceGatewayRestartsDuringACAR(t *testing.T) {
 		if answered := g.requests.Load() - failed.Load(); answered > 10 && !onlyRoots {
 			t.Errorf("%d requests", answered)
 		}
+	}
+}
+
+// The gateway hangs at a block that the node has, after some new ones. Only then does another node get the rest.
+func TestRereadYieldsToBitswap(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for name, restCount := range map[string]int{"blocks are missing": 10, "the pin is complete": 0} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g, origin, c := emptyGateway(t), start(t, testConfig(t)), testConfig(t)
+			local, rest := g.files(t, "local", 40, 8<<10), g.files(t, "rest", restCount, 10) // larger than the server's buffer
+			root := g.directory(t, slices.Concat(local[:30], g.files(t, "new", 10, 10), local[30:], rest)...)
+			g.lacks = func(r *http.Request, b blocks.Block) bool {
+				if b == local[35] {
+					if err := origin.PutBlocks(t.Context(), rest); err != nil {
+						t.Error(err)
+					}
+					<-r.Context().Done()
+				}
+				return false
+			}
+			c.StallTimeout = time.Hour
+			n := g.client(t, c)
+			joinCluster(origin, n)
+			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // less than the gateway may be silent
+			defer cancel()
+			err := errors.Join(n.PutBlocks(ctx, append(local, root)), n.Fetch(ctx, g.pin, []peer.AddrInfo{info(origin)}, nil, nil))
+			if err != nil || len(missingBlocks(t, n, g.all)) > 0 {
+				t.Errorf("incomplete: %v", err)
+			}
+		})
+	}
+}
+
+// A gateway of roots is slow to refuse a leaf, and meanwhile bitswap brings the missing directory, but not its file.
+func TestRereadResumesAfterBitswap(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	g, origin, c := emptyGateway(t), start(t, testConfig(t)), testConfig(t)
+	files, directory := g.files(t, "", 10, 10), g.directory(t, g.file(t, "last", 10))
+	root := g.directory(t, append(files, directory)...)
+	var asked atomic.Bool
+	g.lacks = func(r *http.Request, b blocks.Block) bool {
+		if asksFor(r, files[0]) && !asked.Swap(true) {
+			if err := origin.PutBlocks(t.Context(), []blocks.Block{directory}); err != nil {
+				t.Error(err)
+			}
+			<-r.Context().Done()
+		}
+		return !asksFor(r, root)
+	}
+	n := g.client(t, c)
+	joinCluster(origin, n)
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	err := errors.Join(n.PutBlocks(ctx, g.all[:11]), n.Fetch(ctx, g.pin, []peer.AddrInfo{info(origin)}, nil, nil))
+	if err != nil || !asked.Load() || len(missingBlocks(t, n, g.all)) > 0 {
+		t.Errorf("incomplete: %v; a leaf was requested: %t", err, asked.Load())
 	}
 }

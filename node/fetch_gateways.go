@@ -179,7 +179,7 @@ func (t *gatewayTransfer) visit(ctx context.Context, c cid.Cid) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	b, end := t.receive(ctx, c, true, func(ctx context.Context) blocks.Block {
+	b, end := t.receive(ctx, c, func(ctx context.Context) blocks.Block {
 		return t.gateways.Get(ctx, c, func() []cid.Cid { return t.upcoming(ctx, quota) })
 	})
 	if b == nil {
@@ -198,17 +198,13 @@ func (t *gatewayTransfer) keep(ctx context.Context, b blocks.Block) error {
 	return nil
 }
 
-// receive calls get within the rate limit. The block is nil if no gateway has it. With probe it may come from
-// bitswap, together with errLeaveGateways.
-func (t *gatewayTransfer) receive(ctx context.Context, c cid.Cid, probe bool, get func(context.Context) blocks.Block) (blocks.Block, error) {
+// receive calls get within the rate limit. The block is nil if no gateway has it. If bitswap is faster, the
+// block is its answer to probe, together with errLeaveGateways. An undefined probe stands for any missing block.
+func (t *gatewayTransfer) receive(ctx context.Context, probe cid.Cid, get func(context.Context) blocks.Block) (blocks.Block, error) {
 	if err := t.waitRateLimit(ctx, 0); err != nil {
 		return nil, err
 	}
-	probes := t.probes
-	if !probe {
-		probes = nil
-	}
-	b, err := t.await(ctx, c, probes, get)
+	b, err := t.await(ctx, probe, get)
 	if skipped := t.gateways.Skipped(); skipped > 0 {
 		t.tokens.Received(skipped)
 	}
@@ -218,8 +214,7 @@ func (t *gatewayTransfer) receive(ctx context.Context, c cid.Cid, probe bool, ge
 	return b, err
 }
 
-func (t *gatewayTransfer) await(parent context.Context, c cid.Cid, probes <-chan time.Time,
-	get func(context.Context) blocks.Block) (blocks.Block, error) {
+func (t *gatewayTransfer) await(parent context.Context, probe cid.Cid, get func(context.Context) blocks.Block) (blocks.Block, error) {
 	var request sync.WaitGroup
 	defer request.Wait()
 	ctx, cancel := context.WithTimeout(parent, sourcegateway.Timeout+t.node.config.StallTimeout)
@@ -227,7 +222,7 @@ func (t *gatewayTransfer) await(parent context.Context, c cid.Cid, probes <-chan
 	fromGateways := make(chan blocks.Block, 1)
 	request.Go(func() { fromGateways <- get(ctx) })
 	var fromBitswap <-chan blocks.Block
-	for {
+	for probes := t.probes; ; {
 		var err error
 		select {
 		case b := <-fromGateways:
@@ -242,7 +237,12 @@ func (t *gatewayTransfer) await(parent context.Context, c cid.Cid, probes <-chan
 			}
 		case <-probes:
 			probes = nil
-			fromBitswap, err = t.bitswap().GetBlocks(ctx, []cid.Cid{c})
+			if !probe.Defined() {
+				probe, err = t.firstMissing(parent)
+			}
+			if err == nil {
+				fromBitswap, err = t.bitswap().GetBlocks(ctx, []cid.Cid{probe})
+			}
 		case <-t.writes:
 			err = t.write(parent)
 		case <-t.outdone:
@@ -252,6 +252,26 @@ func (t *gatewayTransfer) await(parent context.Context, c cid.Cid, probes <-chan
 			return nil, err
 		}
 	}
+}
+
+// firstMissing returns a block that the pin still lacks, or errLeaveGateways if there is none.
+func (t *gatewayTransfer) firstMissing(ctx context.Context) (cid.Cid, error) {
+	if err := t.catchUp(ctx); err != nil {
+		return cid.Undef, err
+	}
+	if len(t.missing) == 0 {
+		return cid.Undef, errLeaveGateways
+	}
+	_, err := t.requestQuota(ctx)
+	return t.missing[0], err
+}
+
+// catchUp lets the traversal find the blocks of a reread.
+func (t *gatewayTransfer) catchUp(ctx context.Context) error {
+	if err := t.write(ctx); err != nil {
+		return err
+	}
+	return t.visitPrefetched(ctx)
 }
 
 func (t *gatewayTransfer) write(ctx context.Context) error {

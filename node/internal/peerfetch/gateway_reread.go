@@ -121,6 +121,9 @@ func (p *Reread) open(ctx context.Context, c cid.Cid) blocks.Block {
 // for them with Find.
 func (p *Reread) Down() bool { return p.down }
 
+// Abandon says that the Reread ends because a new block has come from elsewhere, so it does not count as futile.
+func (p *Reread) Abandon() { p.reader.rereads.futile = 0 }
+
 // affords reports whether to go on after a block that the node had.
 func (p *Reread) affords(ctx context.Context, b blocks.Block) bool {
 	if p.allowance -= int64(len(b.RawData())); p.allowance >= 0 || p.onlyRoots || !dag.IsLeaf(b) {
