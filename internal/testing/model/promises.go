@@ -95,8 +95,11 @@ const expiryMargin = 2 * time.Second
 
 // expire ends the promises whose time is up.
 func (m *promises) expire(now time.Time) {
-	m.update(func(_ claimID, c claim) bool { return !c.until.IsZero() && now.Add(expiryMargin).After(c.until) },
-		func(c *claim) { c.doubt = true })
+	expired := func(_ claimID, c claim) bool { return !c.until.IsZero() && now.Add(expiryMargin).After(c.until) }
+	m.update(expired, func(c *claim) { c.doubt = true })
+	for _, id := range m.ids(expired) {
+		m.cancelReplacements(id, everything)
+	}
 }
 
 // cover reports whether the cluster must have all the blocks, and how many losses they survive.
@@ -234,6 +237,9 @@ func (m *promises) put(id claimID, c claim) {
 	if id.trashed {
 		return
 	}
+	if c.direct {
+		m.cancelReplacements(id, func(_ claimID, old claim) bool { return !old.direct || old.loose })
+	}
 	m.update(entriesOf(id.namespace, id.item), func(entry *claim) { entry.replaced = true })
 	if entry, trashed := m.claims[id.inTrash(true)]; trashed && c.survives < entry.survives && (entry.direct || !c.direct) {
 		// The pin takes the place of the entry, with its own number of copies.
@@ -265,6 +271,7 @@ func (m *promises) drop(id claimID) {
 		m.unpinned[id.item] = true
 	}
 	delete(m.claims, id)
+	m.cancelReplacements(id, everything)
 }
 
 // discard promises that the trash keeps a claim. stays says that a pin of the item may keep it for now.
@@ -314,6 +321,13 @@ func (m *promises) replace(id, successor claimID, now time.Time) {
 	}
 	c.doubt, c.successor = true, successor
 	m.claims[id] = c
+}
+
+// cancelReplacements lets the matching claims that wait for a successor stay, because it has ended or lost its depth
+// before it may have had their copies. They also stay if it is pinned again. A replaced request goes with its successor.
+func (m *promises) cancelReplacements(successor claimID, match func(claimID, claim) bool) {
+	m.update(func(id claimID, c claim) bool { return c.successor == successor && !id.is(byRequest) && match(id, c) },
+		func(c *claim) { c.successor = claimID{} })
 }
 
 // lose records that n peers, or their blocks, are gone. With zone, they were all the peers of one.
