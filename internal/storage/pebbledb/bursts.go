@@ -1,6 +1,8 @@
 package pebbledb
 
 import (
+	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,8 +24,8 @@ const (
 
 // Bursts is a compaction scheduler that defers compactions during bulk inserts of new keys. Such
 // writes read nothing, so many sublevels do not slow them, while each compaction of random keys
-// rewrites the next level (docs/internals/decisions/writes.md). At other times it behaves like
-// Pebble's default scheduler.
+// rewrites the next level (docs/internals/decisions/writes.md). It also pauses after a failure. At
+// other times it behaves like Pebble's default scheduler.
 //
 // It serves one database, whose owner calls Wrote. The other methods implement
 // pebble.CompactionScheduler and pebble.CompactionGrantHandle.
@@ -36,9 +38,10 @@ type Bursts struct {
 	running    int       // running compactions
 	until      time.Time // end of the current burst
 	catchingUp bool      // burstSublevels was reached and compaction has not caught up
+	retryAt    time.Time // end of the pause after a failure
 }
 
-// NewBursts returns a compaction scheduler for one database. Pass it to Open in Config.Bursts.
+// NewBursts returns a compaction scheduler for one database. Pass it to Open in Config.Bursts, or call Install.
 func NewBursts() *Bursts {
 	return &Bursts{wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{})}
 }
@@ -95,11 +98,23 @@ func (b *Bursts) grant() (deferred bool) {
 		if granted, deferred := b.tryAcquire(); !granted {
 			return deferred
 		}
-		if !b.db.Schedule(b) {
-			b.Done()
+		if !b.schedule() {
+			b.release()
+			b.UpdateGetAllowedWithoutPermission()
 			return false
 		}
 	}
+}
+
+// schedule starts the waiting compaction, if there still is one. Pebble v2.1.7 panics if it was a manual one that has
+// been cancelled. By then it has dropped the compaction and changed nothing else, and it releases its locks.
+func (b *Bursts) schedule() (started bool) {
+	defer func() {
+		if r := recover(); r != nil && !strings.Contains(fmt.Sprint(r), "did not find manual compaction") {
+			panic(r)
+		}
+	}()
+	return b.db.Schedule(b)
 }
 
 func (b *Bursts) inBurst() bool {
@@ -156,12 +171,21 @@ func (b *Bursts) UpdateGetAllowedWithoutPermission() {
 	}
 }
 
-// Done records the end of a compaction.
+// Done records the end of a compaction. Pebble holds no lock, and picks the next one when Done returns, so this is
+// where a failed one pauses. Manual compactions can start meanwhile.
 func (b *Bursts) Done() {
-	b.mu.Lock()
-	b.running--
-	b.mu.Unlock()
+	if wait := time.Until(b.release()); wait > 0 {
+		b.pause(wait)
+	}
 	b.UpdateGetAllowedWithoutPermission()
+}
+
+// release undoes tryAcquire, and returns the end of the latest pause.
+func (b *Bursts) release() (retryAt time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.running--
+	return b.retryAt
 }
 
 // Started implements pebble.CompactionGrantHandle and does nothing.

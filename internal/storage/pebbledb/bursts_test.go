@@ -1,7 +1,9 @@
 package pebbledb
 
 import (
+	"context"
 	"encoding/binary"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -78,6 +80,24 @@ func TestAfterBurst(t *testing.T) {
 		}
 		for range 2 * normalSublevels {
 			flush(1000)
+		}
+	})
+}
+
+// Pebble keeps a manual compaction that is cancelled while it waits, and panics when that one is granted.
+func TestCancelledManualCompaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, flush := openWithBursts(t)
+		flush(1000)
+		flush(1000)
+		ctx, cancel := context.WithTimeout(t.Context(), burstPollInterval)
+		defer cancel()
+		if err := db.Compact(ctx, []byte("a"), []byte("zz"), false); !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("the compaction did not wait: %v", err)
+		}
+		time.Sleep(2 * burstDuration)
+		if err := db.Compact(t.Context(), []byte("a"), []byte("zz"), false); err != nil || db.Metrics().Levels[0].Sublevels > 0 {
+			t.Errorf("the next one: %v, and %d sublevels", err, db.Metrics().Levels[0].Sublevels)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package pebbledb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ type Config struct {
 	// ReadOnly prevents all writes to the directory, even of the file that marks it as corrupt.
 	ReadOnly bool
 	Logger   *slog.Logger          // receives Pebble's log; may be nil
-	Bursts   *Bursts               // if nil, compactions are never deferred
+	Bursts   *Bursts               // if nil, bulk inserts defer no compactions
 	Tune     func(*pebble.Options) // adjusts the options; may be nil
 }
 
@@ -85,12 +86,10 @@ func (c Config) options(dir string, fence *fencefs.Fence) *pebble.Options {
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(filterBits)
 	}
-	if c.Bursts != nil {
-		o.Experimental.CompactionScheduler = c.Bursts
-	}
 	if c.Tune != nil {
 		c.Tune(o)
 	}
+	cmp.Or(c.Bursts, NewBursts()).Install(o)
 	return o
 }
 

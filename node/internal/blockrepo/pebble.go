@@ -151,12 +151,12 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	}
 	blobMissing := new(atomic.Bool)
 	options := pebbleOptions(blobMissing)
-	options.Experimental.CompactionScheduler = pebbledb.NewBursts() // never told of a burst; the default polls every 100 ms
 	blobTarget := lowerBlobGarbage(options)
 	fullFS := newDiskFullFS(blobFS{fs})
 	options.FS = zerofill.PebbleLogs(fullFS)
 	suspects := &suspects{database: database{fs, path}}
 	suspects.listen(options)
+	pebbledb.NewBursts().Install(options) // never told of a burst; the default polls every 100 ms
 	store, cache, err := openWith(path, cacheSize, options)
 	if err != nil {
 		return nil, fmt.Errorf("open the block database %s: %w", path, err)
