@@ -195,8 +195,11 @@ func TestStreamsEnd(t *testing.T) {
 				t.Errorf("%s called off: taken for whole", name)
 			}
 		})
-		for f.running.Load() == 0 {
-			runtime.Gosched()
+		for began := time.Now(); f.running.Load() == 0; runtime.Gosched() {
+			if time.Since(began) > time.Minute {
+				t.Errorf("%s did not reach its handler", name)
+				break
+			}
 		}
 		cancel()
 		done.Wait()

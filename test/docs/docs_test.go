@@ -27,6 +27,8 @@ const (
 	devReady  = "http://127.0.0.1:9094/id" // of the first peer of dev
 	startTime = time.Minute
 	stopTime  = time.Minute
+	// scriptTime limits a page or a benchmark, which may compile a program. Go does not limit benchmarks.
+	scriptTime = 8 * time.Minute
 
 	buildCommand = "go build -o bin/ ./cluster-service ./cluster-ctl"
 	devCommand   = "bin/cluster-service dev"
@@ -66,7 +68,7 @@ func runPage(t *testing.T, shell *exec.Cmd) []byte {
 	t.Helper()
 	shell.Dir = root
 	before, _ := filepath.Glob(root + "/*")
-	out, err := shell.CombinedOutput()
+	out, err := outputWithin(scriptTime, shell)
 	if err != nil {
 		t.Fatalf("the last command failed: %v\n%s", err, out)
 	}
@@ -230,7 +232,7 @@ func TestBenchmarksOfPage(t *testing.T) {
 		t.Run(command, func(t *testing.T) {
 			run := exec.CommandContext(t.Context(), "bash", "-c", command)
 			run.Dir, run.Env = root, env
-			out, err := run.CombinedOutput()
+			out, err := outputWithin(scriptTime, run)
 			if err != nil || !bytes.Contains(out, []byte("\nBenchmark")) {
 				t.Errorf("%v; it says\n%s", err, out)
 			}

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -59,17 +58,12 @@ func runExamples(t *testing.T, launch launcher) {
 	}
 }
 
-// runExample runs a script from an empty directory. A timeout also ends the processes that it started.
+// runExample runs a script from an empty directory.
 func runExample(t *testing.T, launch launcher, script string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), exampleTime)
-	defer cancel()
-	run := launch(ctx, script)
+	run := launch(t.Context(), script)
 	run.Dir = t.TempDir()
-	run.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	run.Cancel = func() error { return syscall.Kill(-run.Process.Pid, syscall.SIGKILL) }
-	run.WaitDelay = 10 * time.Second // fails a script that leaves a process behind
-	out, err := run.CombinedOutput()
+	out, err := outputWithin(exampleTime, run)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == exitSkipped {
 		t.Skipf("%s", out)
 	}

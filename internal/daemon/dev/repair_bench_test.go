@@ -88,11 +88,23 @@ func lose(b *testing.B, c *client.Client, id peer.ID) {
 			b.Fatal(err)
 		}
 		for _, source := range now.Sources {
-			if source.Reason == api.RepairLost && (source.PinsMoved >= uint64(b.N) || source.PinsMoved > 0 && *source.PinsLeft == 0) {
+			// A new leader does not count the pins that the previous one has moved.
+			if source.Reason == api.RepairLost && (source.PinsMoved >= uint64(b.N) || *source.PinsLeft == 0 && !hasPins(b, c, id)) {
 				return
 			}
 		}
 	}
+}
+
+// hasPins reports whether any pin is allocated to a peer.
+func hasPins(b *testing.B, c *client.Client, id peer.ID) bool {
+	for _, err := range c.Allocations(b.Context(), api.PinFilter{Peer: id, Limit: 1}) {
+		if err != nil {
+			b.Fatal(err)
+		}
+		return true
+	}
+	return false
 }
 
 // drain drains a peer and waits until 99% of its pins have moved; the last ones wait for one another.

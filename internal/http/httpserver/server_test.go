@@ -137,8 +137,11 @@ func TestIdleConnectionsAreEvicted(t *testing.T) {
 				t.Fatalf("connection %d: %s", i, got.Status)
 			}
 		}
-		for i == 0 && f.listeners[0].idleCount() == 0 { // the server marks it idle after the response
-			runtime.Gosched()
+		// The server marks it idle after the response.
+		for began := time.Now(); i == 0 && f.listeners[0].idleCount() == 0; runtime.Gosched() {
+			if time.Since(began) > time.Minute {
+				t.Fatal("the first connection did not become idle")
+			}
 		}
 		kept = append(kept, c)
 	}

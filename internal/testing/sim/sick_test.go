@@ -68,6 +68,7 @@ func TestSickLeaderResigns(t *testing.T) {
 			if time.Since(began) > sickWithin {
 				c.t.Fatal("writes do not go on")
 			}
+			time.Sleep(10 * time.Millisecond) // a refusal may take no time
 		}
 		time.Sleep(sickWithin - time.Since(began))
 		c.wantSickDisk(frozen)

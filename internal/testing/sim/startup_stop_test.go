@@ -30,8 +30,8 @@ func TestStoppedPeerDoesNotBecomeReady(t *testing.T) {
 				c.t.Fatal(err)
 			}
 			proc := p.proc.Load()
-			for proc.daemon.Readiness(c.t.Context()).Stage != "applying the Raft log to the pinset" {
-				if time.Sleep(10 * time.Millisecond); proc.ready() {
+			for began := time.Now(); proc.daemon.Readiness(c.t.Context()).Stage != "applying the Raft log to the pinset"; {
+				if time.Sleep(10 * time.Millisecond); proc.ready() || time.Since(began) > 10*time.Minute {
 					c.t.Fatal("the peer did not wait for a leader")
 				}
 			}
