@@ -6,7 +6,8 @@ step() {
     local name=$1 record TIMEFORMAT='%0R %0U %0S' status wall user system
     shift
     record=$(mktemp -d "$scratch/steps/$(printf %05d $SECONDS).XXXXXX")
-    echo "=== begins: $name"
+    echo "$name" >"$record/name"
+    echo "=== begins at $SECONDS s: $name"
     set +e # unlike "||", this lets the subshell stop at its first error
     # In a subshell, the CPU time excludes other steps that end meanwhile.
     (time { (set -e && "$@") >"$record/log" 2>&1; }) 2>"$record/time"
@@ -14,7 +15,7 @@ step() {
     set -e
     read -r wall user system <"$record/time"
     printf '%6d %6d  %s%s\n' "$wall" $((user + system)) "$name" "$([ $status = 0 ] || echo '  FAILED')" >"$record/result"
-    [ $status = 0 ] || echo "$name" >"$record/failed"
+    [ $status = 0 ] || touch "$record/failed"
     flock "$scratch/steps" cat <(printf '\n=== %s: %d s\n' "$name" "$wall" && report "$record")
 }
 
@@ -44,19 +45,48 @@ excerpt() {
 
 any_failed() { compgen -G "$scratch/steps/*/failed" >/dev/null; }
 
+print_times() {
+    printf '\n=== seconds; some steps overlap, and CPU time excludes containers\n  wall    CPU\n'
+    cat "$scratch"/steps/*/result 2>/dev/null || true # there is none until the first step ends
+    printf '%6d %6s  all\n' $SECONDS ''
+}
+
+# Prints the times so far, and the steps that have not ended with the last lines of their logs.
+print_progress() {
+    local record
+    print_times
+    for record in "$scratch"/steps/*/; do
+        if [ ! -e "$record/result" ]; then
+            printf '=== not ended: %s. Its last output, at %(%T)T (now %(%T)T):\n' "$(<"$record/name")" "$(stat -c %Y "$record/log")" -1
+            tail -n 5 "$record/log" | cut -c 1-200
+        fi
+    done
+}
+
+# "report_delays FIRST INTERVAL" prints the progress after FIRST seconds of the run, and then at each INTERVAL, until
+# the logs are removed. So the output of a run that is killed shows whether it was slow or a step hung.
+report_delays() {
+    local due=$1 interval=$2
+    while [ -d "$scratch/steps" ] && kill -0 $$ 2>/dev/null; do
+        if ((SECONDS >= due)); then
+            flock "$scratch/steps" cat <(print_progress)
+            due=$((due + interval))
+        fi
+        sleep 2
+    done
+}
+
 # Ends the run with the failures and the times.
 finish() {
     local record
     wait
     for record in "$scratch"/steps/*/; do
         if [ -e "$record/failed" ]; then
-            printf '\n=== FAILED: %s\n' "$(<"$record/failed")"
+            printf '\n=== FAILED: %s\n' "$(<"$record/name")"
             excerpt "$record/log" || true
         fi
     done
-    printf '\n=== seconds; some steps overlap, and CPU time excludes containers\n  wall    CPU\n'
-    cat "$scratch"/steps/*/result
-    printf '%6d %6s  all\n' $SECONDS ''
+    print_times
     if any_failed; then exit 1; fi
     exit 0
 }
