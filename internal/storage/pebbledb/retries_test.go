@@ -116,7 +116,13 @@ func TestUnreadableTableIsReadSlowly(t *testing.T) {
 					t.Fatal(err)
 				}
 				fs.Set(faultfs.Plan{Kind: kind, Count: -1, Match: func(path string) bool { return strings.HasSuffix(path, ".sst") }})
-				if db, _, err = Open("db", config); err != nil {
+				opened := make(chan struct{})
+				config.Tune = func(o *pebble.Options) { // Open would fail if the scan found the corruption before it returns
+					report := o.EventListener.DataCorruption
+					o.EventListener.DataCorruption = func(info pebble.DataCorruptionInfo) { <-opened; report(info) }
+				}
+				db, _, err = Open("db", config)
+				if close(opened); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(10*retryPause + retryPause/2)
