@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
+	"github.com/holdfast-ipfs/holdfast/internal/http/inprocess"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/version"
 )
@@ -42,7 +43,7 @@ type Peer struct {
 	opts     Options
 	settings config.Effective
 	client   *client.Client
-	listener *pipeListener // accepts the in-process connections of client
+	listener *inprocess.Listener // accepts the in-process connections of client
 	started  atomic.Bool
 
 	ready chan struct{}  // closed once inner serves requests
@@ -64,8 +65,8 @@ func New(opts Options) (*Peer, error) {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
 	opts.Settings = maps.Clone(opts.Settings) // read again after a join
-	p := &Peer{opts: opts, settings: settings, listener: newPipeListener(), ready: make(chan struct{}), ended: make(chan struct{})}
-	p.client, err = p.listener.client()
+	p := &Peer{opts: opts, settings: settings, listener: inprocess.NewListener(), ready: make(chan struct{}), ended: make(chan struct{})}
+	p.client, err = p.listener.Client()
 	return p, err
 }
 
@@ -76,7 +77,7 @@ func (p *Peer) Run(ctx context.Context) error {
 		return errors.New("this peer has already run; create another with New")
 	}
 	p.err = p.run(ctx)
-	p.listener.end()
+	_ = p.listener.Close() // never fails
 	close(p.ended)
 	return p.err
 }
@@ -114,7 +115,7 @@ func (p *Peer) run(ctx context.Context) error {
 	answered := make(chan struct{})
 	go func() {
 		defer close(answered)
-		p.listener.serve(calls, p.inner.REST())
+		p.listener.Serve(calls, p.inner.REST())
 	}()
 	select {
 	case <-answered: // ctx is done

@@ -33,11 +33,12 @@ const (
 
 // Options configure a development cluster.
 type Options struct {
-	Peers       int    // 1 to MaxPeers
-	Dir         string // holds one data directory per peer
-	Public      bool   // connect the IPFS nodes to the public network
-	Gateway     bool   // give each peer an HTTP gateway
-	Shift       int    // added to every port
+	Peers       int      // 1 to MaxPeers
+	Dir         string   // holds one data directory per peer
+	Public      bool     // connect the IPFS nodes to the public network
+	Gateway     bool     // give each peer an HTTP gateway
+	Shift       int      // added to every port
+	Add         []string // files and directories to store before the cluster counts as ready
 	Version     api.Version
 	Logger      *slog.Logger
 	Environment func(string) (string, bool) // looks up the environment variables with settings for all peers
@@ -68,6 +69,7 @@ type Cluster struct {
 	opts  Options
 	peers []Peer
 	cfgs  []config.Config
+	added []Added
 }
 
 // New validates opts; Run starts the peers.
@@ -77,6 +79,11 @@ func New(opts Options) (*Cluster, error) {
 	}
 	if opts.Shift < 0 || opts.Shift > maxShift {
 		return nil, fmt.Errorf("--shift %d: give a number from 0 to %d", opts.Shift, maxShift)
+	}
+	for _, path := range opts.Add {
+		if err := checkAddable(path, opts.Dir); err != nil {
+			return nil, fmt.Errorf("--add %s: %w", path, err)
+		}
 	}
 	c := &Cluster{opts: opts}
 	for k := range opts.Peers {
@@ -128,8 +135,8 @@ func (c *Cluster) settings(k int) (config.Config, error) {
 	return cfg, nil
 }
 
-// Run starts the peers, joins them into one cluster, calls ready, and runs until ctx is done or a
-// peer fails. A removed peer keeps running.
+// Run starts the peers, joins them into one cluster, stores Options.Add, calls ready, and runs until ctx is done
+// or a peer fails. A removed peer keeps running.
 func (c *Cluster) Run(ctx context.Context, ready func([]Peer)) error {
 	if err := c.checkPorts(); err != nil {
 		return err
@@ -198,7 +205,7 @@ func (c *Cluster) checkPorts() error {
 		strings.Join(taken, ", "), c.opts.Shift+nextShift, c.opts.Shift+nextShift)
 }
 
-// start starts the peers. The first must be ready before others can join.
+// start starts the peers and stores Options.Add. The first must be ready before others can join.
 func (c *Cluster) start(ctx context.Context, run func(*daemon.Daemon, Peer)) error {
 	var first *daemon.Daemon
 	daemons := make([]*daemon.Daemon, 0, len(c.peers))
@@ -219,7 +226,10 @@ func (c *Cluster) start(ctx context.Context, run func(*daemon.Daemon, Peer)) err
 			}
 		}
 	}
-	return c.waitReady(ctx, daemons)
+	if err := c.waitReady(ctx, daemons); err != nil {
+		return err
+	}
+	return c.addAll(ctx, first)
 }
 
 func wait(ctx context.Context, ready <-chan struct{}) error {

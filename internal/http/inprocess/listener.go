@@ -1,4 +1,4 @@
-package holdfast
+package inprocess
 
 import (
 	"context"
@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// pipeListener connects the embedding program to its peer with HTTP over in-memory pipes.
-type pipeListener struct {
+// Listener accepts the connections of its own Client.
+type Listener struct {
 	waiting chan net.Conn // server ends awaiting Accept
 	ended   chan struct{}
 	end     func()
@@ -25,22 +25,23 @@ type pipeListener struct {
 // pipeConn is the server end of a connection.
 type pipeConn struct {
 	net.Conn
-	listener *pipeListener
+	listener *Listener
 }
 
-func newPipeListener() *pipeListener {
-	c := &pipeListener{waiting: make(chan net.Conn), ended: make(chan struct{}), open: map[*pipeConn]bool{}}
+// NewListener returns a listener whose client waits until Serve runs.
+func NewListener() *Listener {
+	c := &Listener{waiting: make(chan net.Conn), ended: make(chan struct{}), open: map[*pipeConn]bool{}}
 	c.end = sync.OnceFunc(func() { close(c.ended) })
 	return c
 }
 
-// client returns a client that dials this listener.
-func (c *pipeListener) client() (*client.Client, error) {
+// Client returns a client that dials this listener.
+func (c *Listener) Client() (*client.Client, error) {
 	return client.New(client.Config{Addrs: []string{"http://peer"},
 		HTTPClient: &http.Client{Transport: &http.Transport{DialContext: c.dial, MaxIdleConnsPerHost: 64}}})
 }
 
-func (c *pipeListener) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+func (c *Listener) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	clientEnd, serverEnd := net.Pipe()
 	select {
 	case c.waiting <- serverEnd:
@@ -55,8 +56,8 @@ func (c *pipeListener) dial(ctx context.Context, _, _ string) (net.Conn, error) 
 // shutdownTimeout is how long handlers may take to return once the peer stops.
 const shutdownTimeout = 5 * time.Second
 
-// serve serves handler until ctx is done, which also cancels requests in progress.
-func (c *pipeListener) serve(ctx context.Context, handler http.Handler) {
+// Serve serves handler until ctx is done, which also cancels requests in progress.
+func (c *Listener) Serve(ctx context.Context, handler http.Handler) {
 	server := &http.Server{Handler: handler, BaseContext: func(net.Listener) context.Context { return ctx },
 		ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)}
 	served := make(chan struct{})
@@ -73,7 +74,7 @@ func (c *pipeListener) serve(ctx context.Context, handler http.Handler) {
 }
 
 // closeAll closes all connections, so that a client that stopped reading cannot block shutdown.
-func (c *pipeListener) closeAll() {
+func (c *Listener) closeAll() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for k := range c.open {
@@ -82,7 +83,7 @@ func (c *pipeListener) closeAll() {
 	c.open = nil
 }
 
-func (c *pipeListener) Accept() (net.Conn, error) {
+func (c *Listener) Accept() (net.Conn, error) {
 	select {
 	case conn := <-c.waiting:
 		k := &pipeConn{conn, c}
@@ -105,9 +106,9 @@ func (k *pipeConn) Close() error {
 	return k.Conn.Close()
 }
 
-func (c *pipeListener) Close() error { c.end(); return nil }
+func (c *Listener) Close() error { c.end(); return nil }
 
-func (c *pipeListener) Addr() net.Addr { return pipeAddr{} }
+func (c *Listener) Addr() net.Addr { return pipeAddr{} }
 
 type pipeAddr struct{}
 
