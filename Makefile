@@ -78,10 +78,11 @@ compat: ## the Go clients of IPFS Cluster and of Kubo against three peers; they 
 bacalhau: build ## a job of a real Bacalhau, in a network namespace; BACALHAU names a prebuilt program
 	cd test/compat/bacalhau && go test -count 1 -timeout 60m -v .
 
-release-check: ## the API, data and clients of earlier releases against this tree
-	RELEASES=$$(.ci/build-releases) && export RELEASES && \
+release-check: ## the names, manual and rolling upgrade of the last release, and the data of all, against this tree
+	RELEASE=$$(.ci/build-release) && export RELEASE && \
 		go test -tags e2e -count 1 ./test/release && \
-		go test -tags e2e -count 1 -timeout 20m -parallel 5 -run 'Release|Upgrade|Rollback|OlderPeer|AnyPeerServes' ./test/e2e
+		FULL_SIZE=1 go test -tags e2e -count 1 -timeout 20m -run '^TestManualOfTheLastRelease$$' ./test/docs && \
+		go test -tags e2e -count 1 -timeout 20m -parallel 5 -run '^Test(Recorded|RollingUpgrade|Rollback)' ./test/e2e
 
 busy: ## three real peers and all cores at full load for D; reports how often the leader changed
 	BUSY=$(D) go test -tags e2e -count 1 -timeout 0 -v -run '^TestBusyPeers$$' ./test/e2e
@@ -121,7 +122,7 @@ lint: ## go vet, staticcheck and the project's own rules
 	go test -count 1 ./internal/testing/lint
 
 tags: ## tag the releases, unless they are tagged
-	for release in v0.1.0:bd7d4ba v0.2.0:69fcfb8 v0.3.0:143d6d8e v0.4.0:86abade4 v0.5.0:31f59c8c; do tag=$${release%:*}; \
+	for release in v0.1.0:bd7d4ba v0.2.0:69fcfb8 v0.3.0:143d6d8e v0.4.0:86abade4 v0.5.0:31f59c8c v0.6.0:14f33755; do tag=$${release%:*}; \
 		git show-ref -q --tags $$tag || git tag -a -m "Holdfast $$tag" $$tag $${release#*:} || exit; done
 
 references: ## regenerate the reference pages from the code

@@ -6,7 +6,7 @@ info:
     name: Apache-2.0
   summary: The REST API of a peer.
   title: Holdfast
-  version: 0.6.0
+  version: 0.7.0
 servers:
   - url: http://127.0.0.1:9094
 security:

@@ -6,7 +6,7 @@ import (
 )
 
 // Version is the release number of this source tree.
-const Version = "0.6.0"
+const Version = "0.7.0"
 
 // Unknown is the commit of a binary without version information, such as one made by "go run".
 const Unknown = "unknown"

@@ -105,25 +105,6 @@ func TestAddMovesOnlyWhatChanged(t *testing.T) {
 	other.hasOnDisk(map[api.Cid][]byte{changed: content})
 }
 
-// The leader and one holder do not report their blocks.
-func TestReleaseHoldsUpdatedAdds(t *testing.T) {
-	t.Parallel()
-	c, content := newClusterOf(t, releaseProgram(t, claimsRelease, "cluster-service"), 1, nil), make([]byte, 4<<20)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(content) // cannot fail
-	c.program = ""
-	via := c.join("new", nil)
-	via.waitReady(startTime)
-	c.waitHealthy()
-	old, err := addAs(t, via.rest, content, "unixfs", api.Cid{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.peers[0].hasOnDisk(map[api.Cid][]byte{old.Cid: content})
-	if root, err := addAs(t, via.rest, linkingCAR(1, old.Cid), "car", old.Cid); err != nil || root.Copies != 2 {
-		t.Errorf("%+v, %v", root, err)
-	}
-}
-
 // The peer that takes an add holds it, unless the caller may know of better ones.
 func TestDeltaCARIsPlacedByOwnPins(t *testing.T) {
 	t.Parallel()

@@ -96,12 +96,6 @@ func TestAnyPeerServesAnyRequest(t *testing.T) {
 	for _, test := range balancedScripts {
 		t.Run(test.name, func(t *testing.T) { runBalanced(t, carol.Machine, test.script) })
 	}
-	for _, release := range allReleases {
-		t.Run("bulk of "+release, func(t *testing.T) { // it waits for results after 8,192 lines
-			runBalanced(t, d.Bob.Machine, `cid=$(echo absent | ipfs add -Q --only-hash); (echo "$cid"; seq 8999) >list
-				(! '`+releaseProgram(t, release, "cluster-ctl")+`' pin rm --from list 2>&1) | grep '9000 of 9000 lines'`)
-		})
-	}
 	t.Run("origins", func(t *testing.T) {
 		root := d.Outside.Shell(`echo outside | ipfs add -Q`)
 		runBalanced(t, d.Bob.Machine, `cluster-ctl pin add --wait --origin `+d.Bootstrap.Addr+` --origin `+d.Outside.Addr+` `+root)

@@ -129,22 +129,3 @@ func TestAcknowledgedWritesHaveTwoCopies(t *testing.T) {
 		return nil
 	})
 }
-
-// The first upgraded peer makes two copies even if the leader and the holders run the last release.
-func TestTwoCopiesBesideLastRelease(t *testing.T) {
-	t.Parallel()
-	old := releaseProgram(t, lastRelease, "cluster-service")
-	c := &testCluster{t: t, base: workDir(t)}
-	first := newPeerOf(t, lastRelease, c.base, "peer0")
-	first.startReady()
-	c.peers = append(c.peers, first)
-	victim := newPeer(t, c.base, "peer1", nil)
-	victim.program = old
-	victim.mustService("join", "--private", c.token())
-	victim.startReady()
-	c.peers = append(c.peers, victim)
-	upgraded := c.join("peer2", nil)
-	upgraded.waitReady(startTime)
-	c.waitHealthy()
-	c.checkCopies(upgraded, victim)
-}

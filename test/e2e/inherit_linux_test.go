@@ -3,8 +3,6 @@
 package e2e
 
 import (
-	"fmt"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -52,38 +50,3 @@ func TestJoinerInheritsPrivacy(t *testing.T) {
 	}
 	awaitHealthText(t, first, "open serves content to anyone")
 }
-
-// An earlier release does not say whether it is private.
-func TestReleasePrivacyIsInherited(t *testing.T) {
-	t.Parallel()
-	var programs []string
-	releases := builtSince(firstRelease)
-	for _, release := range releases {
-		programs = append(programs, releaseProgram(t, release, "cluster-service"))
-	}
-	d := deploy(t)
-	for i, release := range releases {
-		for _, public := range []string{"true", "false"} {
-			old, joiner := d.NewPeer(release+"-"+public), d.NewPeer(fmt.Sprint("new", i, "-", public))
-			old.Shell("mkdir bin; ln -s '" + programs[i] + "' bin/cluster-service")
-			old.Env = append(old.Env, "PATH="+old.Home+"/bin", "CLUSTER_IPFS_PUBLIC="+public)
-			old.Run("cluster-service", "init")
-			old.Start()
-			joiner.Run("cluster-service", "init")
-			joiner.Run("cluster-service", "join", old.Run("cluster-service", "token", "create"))
-			if joiner.Start(); admitsStrangers(t, d, joiner) != (public == "true") {
-				t.Errorf("the new peer differs from a cluster of %s whose ipfs.public is %s", release, public)
-			}
-			joiner.Stop()
-			old.Kill()
-			if public == "false" {
-				joiner.Env = append(joiner.Env, "PATH="+old.Home+"/bin:/usr/bin:/bin")
-				if settings := joiner.Run("cluster-service", "config", "show"); !privateSetting.MatchString(settings) {
-					t.Errorf("the settings after the rollback to %s are\n%s", release, settings)
-				}
-			}
-		}
-	}
-}
-
-var privateSetting = regexp.MustCompile(`(?m)^\s*ipfs\.public\s+false\b`)

@@ -5,8 +5,6 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -51,59 +49,40 @@ func TestPrivateClusterContactsNobody(t *testing.T) {
 	}
 }
 
-// listeners returns the ports below the ephemeral range on which the machine listens, and the transports of its IPFS node.
-func listeners(t *testing.T, p *fixture.Peer) []string {
-	t.Helper()
-	// Each outgoing WebRTC connection opens mDNS's port while it lasts, also in the releases.
-	sockets := p.Shell(`ss -Hltun 'sport < :32768 and sport != :5353' | awk '{ print $1 "/" $5 }'`)
-	transports := p.Shell(localIPFS + ` swarm addrs listen | sed 's,/` + p.IP + `/,/IP/,'`)
-	return slices.Sorted(strings.FieldsSeq(sockets + "\n" + transports))
+// transports returns the addresses on which the peer's IPFS node listens, without their hosts and ports.
+func transports(p *fixture.Peer) []string {
+	all := p.Shell(localIPFS + ` swarm addrs listen | sed -E 's,/(ip.)/[^/]*/(tcp|udp)/[0-9]*,/\1/\2,'`)
+	return slices.Compact(slices.Sorted(strings.FieldsSeq(all)))
 }
 
-// unexpectedContacts returns the contacts of the peers, except those with DHT servers, members and the provider,
-// and those with a host and port that the release has contacted.
-func unexpectedContacts(d *fixture.Deployment, provider *fixture.Kubo, ofRelease []fixture.Contact) []fixture.Contact {
-	var members []*fixture.Machine
-	for _, p := range d.Peers {
-		members = append(members, p.Machine)
-	}
-	allowed := slices.Concat(d.Internet.Servers, members, []*fixture.Machine{provider.Machine})
-	return slices.DeleteFunc(d.Internet.Contacts(members...), func(c fixture.Contact) bool {
-		return slices.ContainsFunc(allowed, func(m *fixture.Machine) bool { return m.Name == c.To }) ||
-			slices.ContainsFunc(ofRelease, func(old fixture.Contact) bool { return old.Addr == c.Addr })
-	})
-}
-
-// A public cluster that a release has set up gets no new listener and asks no router after an upgrade. Nor does a
-// peer that joins it afterwards.
-func TestUpgradeOpensNothing(t *testing.T) {
+// A public cluster from before 0.6 has ipfs.kubo_defaults off; see TestRecordedData. It gets no new listener and
+// asks no router. Nor does a peer that joins it.
+func TestWithoutKuboDefaults(t *testing.T) {
 	t.Parallel()
-	release := filepath.Dir(releaseProgram(t, configRelease, "cluster-service"))
-	d := deployOnInternet(t, fixture.Options{Sites: make([]fixture.Site, 1), Prepare: func(d *fixture.Deployment, p *fixture.Peer) {
-		p.Env = append(p.Env, "PATH="+d.Dir+":"+release+":"+os.Getenv("PATH"))
+	d := deployOnInternet(t, fixture.Options{Sites: make([]fixture.Site, 1), Prepare: func(_ *fixture.Deployment, p *fixture.Peer) {
+		p.Env = append(p.Env, "CLUSTER_IPFS_KUBO_DEFAULTS=false")
 	}})
-	upgraded, provider := d.Peers[0], d.Internet.StartProvider("provider")
-	before := listeners(t, upgraded)
-	upgraded.Stop()
-	ofRelease := d.Internet.Contacts(upgraded.Machine)
-	upgraded.Env = upgraded.Env[:len(upgraded.Env)-1]
-	upgraded.Start()
-	eventually(t, startTime, "the upgraded peer is ready", upgraded.REST.Ready)
+	provider := d.Internet.StartProvider("provider")
 	d.NewPeer("joined").Join()
 	d.WaitHealthy()
 
 	// This takes a lookup, which would also go to a router.
 	root := provider.Shell(`seq 100000 | ipfs add -Q`)
 	provider.AwaitAnnounced(root)
-	upgraded.Run("cluster-ctl", "pin", "add", root)
+	d.Peers[0].Run("cluster-ctl", "pin", "add", root)
 	awaitPinned(t, d, root)
 	pinAbsent(t, d)
+	var members []*fixture.Machine
 	for _, p := range d.Peers {
-		if after := listeners(t, p); !slices.Equal(after, before) {
-			t.Errorf("%s listens on\n%v, and the release on\n%v", p.Name, after, before)
+		if got, want := transports(p), []string{"/ip4/tcp", "/ip4/udp/quic-v1", "/p2p-circuit"}; !slices.Equal(got, want) {
+			t.Errorf("%s listens on %v, want %v", p.Name, got, want)
 		}
+		members = append(members, p.Machine)
 	}
-	for _, c := range unexpectedContacts(d, provider, ofRelease) {
-		t.Errorf("a new contact: %+v", c)
+	allowed := slices.Concat(d.Internet.Servers, members, []*fixture.Machine{provider.Machine})
+	for _, c := range d.Internet.Contacts(members...) {
+		if !slices.ContainsFunc(allowed, func(m *fixture.Machine) bool { return m.Name == c.To }) {
+			t.Errorf("a contact with neither a DHT server, a member nor the provider: %+v", c)
+		}
 	}
 }

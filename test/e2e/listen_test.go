@@ -10,7 +10,8 @@ import (
 // A new peer refuses a TLS address. One that has run before starts, and names each address that it skips.
 func TestUnusableListenAddresses(t *testing.T) {
 	t.Parallel()
-	p := newPeerOf(t, "", workDir(t), "peer")
+	p := newPeer(t, workDir(t), "peer", nil)
+	p.mustService("init", "--private")
 	const variable = "CLUSTER_IPFS_SWARM"
 	usable := p.env[variable] + ",/ip4/127.0.0.1/tcp/0/ws,/ip4/127.0.0.1/udp/0/quic-v1/webtransport"
 	skipped := []string{"/ip4/127.0.0.1/tcp/0/tls/ws", "/ip4/127.0.0.1/tcp/0/wss", "/ip4/127.0.0.1/udp/0/quic"}

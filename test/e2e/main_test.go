@@ -48,10 +48,8 @@ func buildAndRun(m *testing.M) (int, error) {
 		}
 	}
 	serviceBin, ctlBin = filepath.Join(bin, "cluster-service"), filepath.Join(bin, "cluster-ctl")
-	if os.Getenv("RELEASES") == "" {
-		fmt.Print("\n*** NOT TESTED: compatibility with earlier releases. 'make release-check' builds and tests them\n\n")
-	} else if len(builtSince(firstRelease)) < len(allReleases) {
-		fmt.Print("\nReleases before the last two are tested from stored data. 'make release-check' also runs their programs\n\n")
+	if os.Getenv("RELEASE") == "" {
+		fmt.Print("\n*** NOT TESTED: the rolling upgrade from the last release. 'make release-check' builds and tests it\n\n")
 	}
 	if conformance() == "" {
 		fmt.Print("\n*** NOT TESTED: the gateway against the conformance suite of the IPFS specifications (TestGatewayConformance). Set GATEWAY_CONFORMANCE to its program; see docs/internals/development.md\n\n")

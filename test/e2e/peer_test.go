@@ -169,10 +169,6 @@ func (p *testPeer) waitReady(limit time.Duration) {
 		if err == nil {
 			p.id = id.ID
 		}
-		// The first release answers before its node is open, and refuses adds until then.
-		if err == nil && strings.Contains(p.program, firstRelease) && len(id.IPFS.Addresses) == 0 {
-			return errors.New("its IPFS node is not open")
-		}
 		return err
 	})
 }

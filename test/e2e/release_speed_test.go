@@ -57,7 +57,7 @@ func BenchmarkAgainstRelease(b *testing.B) {
 		{"add-16MiB/clients=1", 1, 3, add(16 << 20)},
 	} {
 		b.Run(work.name, func(b *testing.B) {
-			clusters := []*testCluster{newClusterOf(b, baselineProgram(b), 3, nil), newClusterOf(b, "", 3, nil)}
+			clusters := []*testCluster{newClusterOf(b, releaseProgram(b), 3, nil), newClusterOf(b, "", 3, nil)}
 			work.compare(b, clusters)
 		})
 	}
@@ -67,7 +67,7 @@ func BenchmarkAgainstRelease(b *testing.B) {
 func BenchmarkLeaderPinsAgainstRelease(b *testing.B) {
 	for name, cidOf := range map[string]func(testing.TB, uint64, uint64) api.Cid{"inline": inlineCid, "missing": rawCid} {
 		b.Run(name, func(b *testing.B) {
-			clusters := []*testCluster{newLargeCluster(b, baselineProgram(b), 3), newLargeCluster(b, "", 3)}
+			clusters := []*testCluster{newLargeCluster(b, releaseProgram(b), 3), newLargeCluster(b, "", 3)}
 			leaderOf := map[*testPeer]*testPeer{}
 			for _, c := range clusters {
 				for _, p := range c.peers {
@@ -97,7 +97,7 @@ func BenchmarkFormsAgainstRelease(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			settings, params := map[string]string{"CLUSTER_IPFS_READ_CACHE": "0"}, api.NewAddParams()
 			params.Shard, params.Erasure, params.ReplicationFactorMin, params.ReplicationFactorMax = form.Shard, form.Erasure, 2, 2
-			clusters := []*testCluster{newClusterOf(b, baselineProgram(b), 3, settings), newClusterOf(b, "", 3, settings)}
+			clusters := []*testCluster{newClusterOf(b, releaseProgram(b), 3, settings), newClusterOf(b, "", 3, settings)}
 			var root api.Cid
 			add := func(p *testPeer, n uint64) (err error) {
 				root, err = p.addBytes(b.Context(), numberedContent(n, size), params)
@@ -147,21 +147,17 @@ func BenchmarkCatAgainstRelease(b *testing.B) {
 		}
 		return discardBody(response, len(content))
 	}
-	for _, release := range releasesSince(claimsRelease) {
-		b.Run(release, func(b *testing.B) {
-			for _, work := range []workload{{"clients=1", 1, 60, cat}, {"clients=16", 16, 120, cat}} {
-				b.Run(work.name, func(b *testing.B) {
-					clusters := []*testCluster{newClusterOf(b, releaseProgram(b, release, "cluster-service"), 3, nil), newClusterOf(b, "", 3, nil)}
-					for _, c := range clusters {
-						var err error
-						if root, err = c.leader().addBytes(b.Context(), content, params); err != nil {
-							b.Fatal(err)
-						}
-						c.awaitCopies(3)
-					}
-					work.compare(b, clusters)
-				})
+	for _, work := range []workload{{"clients=1", 1, 60, cat}, {"clients=16", 16, 120, cat}} {
+		b.Run(work.name, func(b *testing.B) {
+			clusters := []*testCluster{newClusterOf(b, releaseProgram(b), 3, nil), newClusterOf(b, "", 3, nil)}
+			for _, c := range clusters {
+				var err error
+				if root, err = c.leader().addBytes(b.Context(), content, params); err != nil {
+					b.Fatal(err)
+				}
+				c.awaitCopies(3)
 			}
+			work.compare(b, clusters)
 		})
 	}
 }

@@ -24,7 +24,7 @@ func BenchmarkAddsAgainstRelease(b *testing.B) {
 		{3, workload{"32MiB", 1, 3, addOfSize(32 << 20)}},
 	} {
 		b.Run(fmt.Sprintf("%s/peers=%d", load.name, load.peers), func(b *testing.B) {
-			clusters := []*testCluster{newLargeCluster(b, baselineProgram(b), load.peers), newLargeCluster(b, "", load.peers)}
+			clusters := []*testCluster{newLargeCluster(b, releaseProgram(b), load.peers), newLargeCluster(b, "", load.peers)}
 			ratios := make([]float64, 9)
 			var total, cpu [2]time.Duration
 			for round := range ratios {

@@ -17,12 +17,12 @@ import (
 
 // BenchmarkOneDisk adds and reads a file of BENCH_BYTES on single peers, with default settings and with one
 // disk in ipfs.disks, and reports their median speeds as multiples of the first peer's. That peer runs
-// the baseline release with default settings if RELEASES is set, and otherwise this tree. The peers
+// the last release with default settings if RELEASE is set, and otherwise this tree. The peers
 // take turns in BENCH_ROUNDS rounds.
 func BenchmarkOneDisk(b *testing.B) {
 	baseline, program := "tree", ""
-	if os.Getenv("RELEASES") != "" {
-		baseline, program = baselineRelease(), baselineProgram(b)
+	if os.Getenv("RELEASE") != "" {
+		baseline, program = "release", releaseProgram(b)
 	}
 	b.Run("baseline="+baseline, func(b *testing.B) {
 		sides := []diskSide{{name: "baseline", program: program}, {name: "default"}, {name: "listed", listed: true}}

@@ -98,7 +98,7 @@ func (p *testPeer) addOnlyHere(dir string) (root string) {
 func BenchmarkGateway(b *testing.B) {
 	dir, names := netSources(b)
 	loads := map[string]gatewayLoad{}
-	for prefix, program := range map[string]string{"": "", "release-": baselineProgram(b)} {
+	for prefix, program := range map[string]string{"": "", "release-": releaseProgram(b)} {
 		c := newClusterOf(b, program, 3, nil)
 		root := c.peers[1].addOnlyHere(dir)
 		loads[prefix+"holder"] = newGatewayLoad(b, c.peers[1].gateway(root, ""), names)

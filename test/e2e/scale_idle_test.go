@@ -22,9 +22,6 @@ func BenchmarkIdle(b *testing.B) {
 	for _, n := range []int{3, 10, 40, 100} {
 		b.Run(fmt.Sprint("peers=", n), func(b *testing.B) {
 			paired(b, func(b *testing.B, program string) {
-				if program != "" && baselineRelease() == lastRelease && n > 40 {
-					b.Skip("the idle load of this release would exceed two cores")
-				}
 				c := newLargeCluster(b, program, n)
 				settle := 5 * time.Second
 				if n >= 40 {

@@ -114,9 +114,6 @@ func BenchmarkRead(b *testing.B) {
 		read(holder, "gateway") // fills the page cache
 		before := other.repositoryBytes()
 		for _, route := range readRoutes {
-			if route == "rest" && program != "" && baselineRelease() == lastRelease {
-				continue // that release has no such route
-			}
 			local, localCPU := read(holder, route)
 			remote, remoteCPU := read(other, route)
 			b.ReportMetric(float64(size)/1e6/local, route+"-holder-MB/s")

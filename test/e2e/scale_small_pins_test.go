@@ -20,7 +20,7 @@ func BenchmarkSmallPinsAgainstRelease(b *testing.B) {
 	for _, work := range []smallPins{{"clients=1", 1, 450, false}, {"clients=64", 64, 2400, false},
 		{"clients=1,wait", 1, 20, true}, {"clients=64,wait", 64, 640, true}} {
 		b.Run(work.name, func(b *testing.B) {
-			clusters := []*testCluster{newClusterOf(b, baselineProgram(b), 3, nil), newClusterOf(b, "", 3, nil)}
+			clusters := []*testCluster{newClusterOf(b, releaseProgram(b), 3, nil), newClusterOf(b, "", 3, nil)}
 			var ratios []float64
 			var took, cpu [2]time.Duration
 			for round := range 6 {

@@ -24,7 +24,7 @@ const (
 )
 
 // BenchmarkSpinningDisk runs each row on a new simulated spinning disk, with Kubo, with the newest release if
-// RELEASES is set, and with this tree. disk-s is the time that the counted work takes the disk, and depends
+// RELEASE is set, and with this tree. disk-s is the time that the counted work takes the disk, and depends
 // less on the machine than s does. It needs root, and -benchtime 1x.
 func BenchmarkSpinningDisk(b *testing.B) {
 	settings := map[string]string{"CLUSTER_SCRUB_INTERVAL": "0"}

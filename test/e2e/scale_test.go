@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -13,20 +12,10 @@ import (
 	"time"
 )
 
-// baselineRelease returns the release that benchmarks compare with: BENCH_RELEASE, or else the newest.
-func baselineRelease() string {
-	return cmp.Or(os.Getenv("BENCH_RELEASE"), allReleases[len(allReleases)-1])
-}
-
-// baselineProgram returns its cluster-service. It skips the benchmark unless RELEASES is set.
-func baselineProgram(b *testing.B) string {
-	return releaseProgram(b, baselineRelease(), "cluster-service")
-}
-
-// paired runs a benchmark with the baseline release, if RELEASES is set, and then with this tree.
+// paired runs a benchmark with the last release, if RELEASE is set, and then with this tree.
 // program is the argument for newClusterOf.
 func paired(b *testing.B, run func(b *testing.B, program string)) {
-	b.Run(baselineRelease(), func(b *testing.B) { run(b, baselineProgram(b)) })
+	b.Run("release", func(b *testing.B) { run(b, releaseProgram(b)) })
 	b.Run("tree", func(b *testing.B) { run(b, "") })
 }
 

@@ -115,7 +115,7 @@ func BenchmarkSyncOneByte(b *testing.B) {
 					p.kill()
 				}
 			}
-			measure(baselineProgram(b), "add", "-r")
+			measure(releaseProgram(b), "add", "-r")
 			measure("", "sync")
 			b.ReportMetric(0, "ns/op")
 		})

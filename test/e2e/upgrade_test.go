@@ -6,6 +6,10 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -13,38 +17,34 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Three peers of an earlier release are upgraded one by one while clients add files. No
-// acknowledged write is lost, and all end with the same pinset, fully pinned.
-func TestUpgradeOneByOne(t *testing.T) { eachRelease(t, upgradeOneByOne) }
-
-func upgradeOneByOne(t *testing.T, release string) {
-	random := seeded(t)
-	settings := map[string]string{"CLUSTER_REPLICATION_MIN": "-1", "CLUSTER_REPLICATION_MAX": "-1"}
-	c := &testCluster{t: t, base: workDir(t)}
-	for k := range 3 {
-		p := newPeer(t, c.base, fmt.Sprintf("peer%d", k), settings)
-		p.program = releaseProgram(t, release, "cluster-service")
-		if k == 0 {
-			p.mustService("init", "--private")
-		} else {
-			p.mustService("join", "--private", c.token())
-		}
-		p.startReady()
-		c.peers = append(c.peers, p)
-	}
-	c.waitHealthy()
+// Three peers of the last release are upgraded one by one while clients add files. Leader operations work between
+// the releases in both directions. No acknowledged write is lost, and all end with the same pinset, fully pinned.
+func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	endpoint := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer endpoint.Close()
+	random, settings := seeded(t), onAllPeers("")
+	settings["CLUSTER_WEBHOOKS_ALLOW"] = "127.0.0.1"
+	c := newClusterOf(t, releaseProgram(t), 3, settings)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	w := &adders{peers: c.peers, seed: random.Uint64(), added: map[string]bool{}}
 	stop := w.start(ctx, sized(2, 8))
 	w.wait(t, sized(20, 100))
-	for _, p := range c.upgradeOrder(random) {
+	order := c.upgradeOrder(random)
+	for i, p := range order {
 		if _, err := p.stop(time.Minute); err != nil {
 			t.Fatalf("%s: %v", p.name, err)
 		}
 		p.program = ""
 		p.startReady()
 		c.waitHealthy()
+		if i == 0 {
+			for _, roles := range [][2]*testPeer{{p, order[1]}, {order[2], p}} {
+				c.lead(roles[0])
+				useLeaderOperations(t, roles[1], endpoint.URL)
+			}
+		}
 		w.wait(t, w.done()+sized(20, 100))
 	}
 	stop()
@@ -62,9 +62,21 @@ func upgradeOneByOne(t *testing.T, release string) {
 	}
 	c.pinnedByAll(roots...)
 	t.Logf("%d files are pinned by all", len(roots))
-	// Compare while all peers run: the hash covers the command version, which the leader may raise at
-	// any time, even after a peer has stopped.
-	eventually(t, time.Minute, "one pinset", func(context.Context) error {
+	c.awaitNewestVersion()
+	c.awaitSameHash()
+	for _, p := range c.peers {
+		if _, err := p.stop(time.Minute); err != nil {
+			t.Errorf("%s: %v", p.name, err)
+		}
+		p.checkIntact()
+	}
+	c.noPanic()
+}
+
+// awaitSameHash waits until the pinsets of all peers have one hash. That also covers the cluster version.
+func (c *testCluster) awaitSameHash() {
+	c.t.Helper()
+	eventually(c.t, time.Minute, "one pinset", func(context.Context) error {
 		hashes := map[string]bool{}
 		for _, p := range c.peers {
 			hashes[p.stateHash()] = true
@@ -74,13 +86,43 @@ func upgradeOneByOne(t *testing.T, release string) {
 		}
 		return nil
 	})
-	for _, p := range c.peers {
-		if _, err := p.stop(time.Minute); err != nil {
-			t.Errorf("%s: %v", p.name, err)
+}
+
+// lead makes a peer the leader.
+func (c *testCluster) lead(p *testPeer) {
+	c.t.Helper()
+	eventually(c.t, time.Minute, p.name+" leads", func(context.Context) error {
+		if c.leader() == p {
+			return nil
 		}
-		p.checkIntact()
+		out, err := p.ownCtl("peers transfer-leadership " + p.name)
+		return fmt.Errorf("the transfer: %v %s", err, out)
+	})
+	c.waitHealthy()
+}
+
+func useLeaderOperations(t *testing.T, p *testPeer, hookURL string) {
+	const name = "/ipns/12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X"
+	run := func(command string) string { return p.mustOwnCtl("--enc json " + command) }
+	idOf := func(output string) string { return regexp.MustCompile(`"id": ?"(\w+)"`).FindStringSubmatch(output)[1] }
+	in := "--namespace " + p.name + " "
+	run("namespace create " + p.name)
+	if got := run("namespace update --max-pins 4321 " + p.name); !strings.Contains(got, "4321") {
+		t.Errorf("%s: the changed namespace is %s", p.name, got)
 	}
-	c.noPanic()
+	run("token revoke " + idOf(run(in+"token create --scope read")))
+	hook := idOf(run(in + "webhook add " + hookURL))
+	for _, command := range []string{
+		"webhook retry " + hook, "webhook rm " + hook,
+		in + "follow add " + name, in + "follow ls", in + "follow rm --keep-pins " + name,
+		"maintenance on", "maintenance off", "repair status", "rebalance status", "policy status",
+		"namespace rm " + p.name,
+	} {
+		run(command)
+	}
+	if _, err := p.rest.Drain(t.Context(), api.DrainRequest{Peer: p.id}); err != nil {
+		t.Errorf("%s: drain: %v", p.name, err)
+	}
 }
 
 // adders adds small files through any available peer.

@@ -1,9 +1,7 @@
-// Package release checks that everything earlier releases offered to programs is still there,
-// and that new exported Go names have been reviewed.
+// Package release checks that the names in the manual of the last release are still there.
 //
-// It compares the Go API, commands, flags, settings, environment variables, routes,
-// JSON fields, metrics and alerts. The tests need the build tag e2e, and RELEASES set to
-// the directory that .ci/build-releases prints. Releases before the last two need not be
-// built: their names are listed in testdata, which UPDATE_RELEASES=1 records again.
-// Stored data and mixed versions are tested with real processes in test/e2e.
+// It compares the Go API of api, client and the root package, and the commands, flags, settings, environment
+// variables, routes, JSON fields, metrics and alerts. The tests need the build tag e2e, and RELEASE set to the
+// directory that .ci/build-release prints. test/docs runs that manual's commands, and test/e2e tests the rolling
+// upgrade and the stored data of all releases.
 package release

@@ -13,7 +13,13 @@ import (
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
+
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
+
+const root = "../.."
+
+func releaseSource(t *testing.T) string { return filepath.Join(fixture.Release(t), "src") }
 
 // requireAll fails for each name of a release that is missing now.
 func requireAll(t *testing.T, what string, before, now []string) {
@@ -45,22 +51,16 @@ func matches(t *testing.T, path, pattern string) []string {
 
 // TestNames compares reference pages. Each is generated from the code's own table,
 // and a test of that package fails if the page is out of date.
-func TestNames(t *testing.T) { each(t, releases(t), comparePages) }
-
-func comparePages(t *testing.T, release string) {
-	for _, page := range []struct{ list, what, path, pattern string }{
-		{"settings", "setting, variable and default", "docs/reference/settings.md", "(?m)^\\| (`[^|]+` \\| `CLUSTER_[^|]+ \\| [^|]+) \\|"},
-		{"metrics", "metric, type and labels", "docs/reference/metrics.md", "(?m)^\\| (`holdfast_[^|]+ \\| [^|]+ \\| [^|]+) \\|"},
-		{"rpc", "RPC method", "docs/reference/protocols.md", "(?m)^\\| `([A-Z]\\w+\\.\\w+)` \\|"},
-		{"pinsvc", "route of the Pinning Service API", "docs/reference/pinsvc.md", "((?:GET|POST|DELETE) /[\\w/{}]+)"},
-		{"alerts", "alert", "api/alert.go", `Alert\w+\s+= "(\w+)"`},
-		{"prometheus", "Prometheus alert", "deploy/prometheus/alerts.yml", `- alert: (\w+)`},
+func TestNames(t *testing.T) {
+	for _, page := range []struct{ what, path, pattern string }{
+		{"setting, variable and default", "docs/reference/settings.md", "(?m)^\\| (`[^|]+` \\| `CLUSTER_[^|]+ \\| [^|]+) \\|"},
+		{"metric, type and labels", "docs/reference/metrics.md", "(?m)^\\| (`holdfast_[^|]+ \\| [^|]+ \\| [^|]+) \\|"},
+		{"RPC method", "docs/reference/protocols.md", "(?m)^\\| `([A-Z]\\w+\\.\\w+)` \\|"},
+		{"route of the Pinning Service API", "docs/reference/pinsvc.md", "((?:GET|POST|DELETE) /[\\w/{}]+)"},
+		{"alert", "api/alert.go", `Alert\w+\s+= "(\w+)"`},
+		{"Prometheus alert", "deploy/prometheus/alerts.yml", `- alert: (\w+)`},
 	} {
-		old := page.path
-		if filepath.Base(release) == "69fcfb8" {
-			old = strings.Replace(old, "docs/reference/", "docs/", 1)
-		}
-		before := namesOf(t, release, page.list, func() []string { return matches(t, filepath.Join(release, "src", old), page.pattern) })
+		before := matches(t, filepath.Join(releaseSource(t), page.path), page.pattern)
 		if len(before) == 0 {
 			t.Errorf("found no %s in %s", page.what, page.path)
 		}
@@ -68,11 +68,12 @@ func comparePages(t *testing.T, release string) {
 	}
 }
 
+// The programs still read each variable that the release's programs read and its manual names.
 func TestEnvironmentVariables(t *testing.T) {
-	variables := func(t *testing.T, dir string) (out []string) {
+	variables := func(dir, extension, quote string) (out []string) {
 		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-			if err == nil && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
-				out = append(out, matches(t, path, `"((?:CLUSTER|IPFS|HOLDFAST)_[A-Z0-9_]+)"`)...)
+			if err == nil && strings.HasSuffix(path, extension) && !strings.HasSuffix(path, "_test.go") {
+				out = append(out, matches(t, path, quote+`((?:CLUSTER|IPFS|HOLDFAST)_[A-Z0-9_]+)`+quote)...)
 			}
 			return err
 		})
@@ -81,19 +82,13 @@ func TestEnvironmentVariables(t *testing.T) {
 		}
 		return out
 	}
-	dirs, now := releases(t), variables(t, root)
-	each(t, dirs, func(t *testing.T, release string) {
-		before := namesOf(t, release, "environment", func() []string { return variables(t, release+"/src") })
-		requireAll(t, "environment variable", before, now)
-	})
+	documented := variables(filepath.Join(releaseSource(t), "docs"), ".md", "")
+	before := slices.DeleteFunc(variables(releaseSource(t), ".go", `"`), func(name string) bool { return !slices.Contains(documented, name) })
+	requireAll(t, "environment variable", before, variables(root, ".go", `"`))
 }
 
 func TestRoutes(t *testing.T) {
-	dirs, now := releases(t), restNames(t, root)
-	each(t, dirs, func(t *testing.T, release string) {
-		before := namesOf(t, release, "rest", func() []string { return restNames(t, release+"/src") })
-		requireAll(t, "REST API", before, now)
-	})
+	requireAll(t, "REST API", restNames(t, releaseSource(t)), restNames(t, root))
 }
 
 // restNames lists the routes, parameters, status codes and JSON fields of openapi.yaml.
@@ -126,7 +121,7 @@ func restNames(t *testing.T, dir string) []string {
 }
 
 func TestCommandsAndFlags(t *testing.T) {
-	dirs, now := releases(t), os.Getenv("E2E_BIN")
+	release, now := fixture.Release(t), os.Getenv("E2E_BIN")
 	if now == "" {
 		now = t.TempDir()
 		build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", now+"/", "./cluster-service", "./cluster-ctl")
@@ -136,14 +131,11 @@ func TestCommandsAndFlags(t *testing.T) {
 		}
 	}
 	for _, program := range []string{"cluster-service", "cluster-ctl"} {
-		current := helpNames(t, filepath.Join(now, program), nil)
-		each(t, dirs, func(t *testing.T, release string) {
-			old := namesOf(t, release, program, func() []string { return helpNames(t, filepath.Join(release, "bin", program), nil) })
-			if len(old) < 50 {
-				t.Fatalf("only %d names in the help of %s", len(old), program)
-			}
-			requireAll(t, program, old, current)
-		})
+		old := helpNames(t, filepath.Join(release, "bin", program), nil)
+		if len(old) < 50 {
+			t.Fatalf("only %d names in the help of %s", len(old), program)
+		}
+		requireAll(t, program, old, helpNames(t, filepath.Join(now, program), nil))
 	}
 }
 
