@@ -14,21 +14,25 @@ import (
 	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
-// TestCommandsOfPages runs the sh blocks of each page in one shell, as an administrator of public
-// peers behind nginx. Each request reaches another peer.
 func TestCommandsOfPages(t *testing.T) {
 	t.Parallel()
-	d := fixture.Start(t, fixture.Options{Bin: build(t), Env: []string{"CLUSTER_IPFS_GATEWAY_ROUTING=true"}})
-	d.Admin.Env = append(d.Admin.Env, goEnvironment(t)...)
-	pages := slices.DeleteFunc(pagesWithCommands(t), func(page string) bool { return slices.Contains(devPages, page) })
+	pages := slices.DeleteFunc(pagesWithCommands(t, root), func(page string) bool { return slices.Contains(devPages, page) })
 	if len(pages) < 10 {
 		t.Fatalf("only %v have commands", pages)
 	}
+	runDeployedPages(t, root, pages)
+}
+
+// runDeployedPages runs the sh blocks of each page in one shell, as an administrator of public
+// peers behind nginx. Each request reaches another peer.
+func runDeployedPages(t *testing.T, tree string, pages []string) {
+	d := fixture.Start(t, fixture.Options{Bin: build(t), Env: []string{"CLUSTER_IPFS_GATEWAY_ROUTING=true"}})
+	d.Admin.Env = append(d.Admin.Env, goEnvironment(t)...)
 	addresses := strings.NewReplacer("http://127.0.0.1:9094", d.URL.REST, "http://127.0.0.1:9095", d.URL.Proxy,
 		"http://127.0.0.1:9097", d.URL.Pinning)
 	for _, page := range pages {
 		t.Run(page, func(t *testing.T) {
-			runPage(t, d.Admin.Command(t.Context(), "bash", "-c", addresses.Replace(scriptOf(t, page))))
+			runPage(t, tree, d.Admin.Command(t.Context(), "bash", "-c", addresses.Replace(scriptOf(t, tree, page))))
 		})
 	}
 }

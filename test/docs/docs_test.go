@@ -5,10 +5,8 @@ package docs
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"os/exec"
 	"path"
@@ -17,7 +15,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -32,54 +29,74 @@ const (
 
 	buildCommand = "go build -o bin/ ./cluster-service ./cluster-ctl"
 	devCommand   = "bin/cluster-service dev"
+	firstCommand = "go run ./cluster-service dev --add docs"
 	testCommand  = "go test ./..."
 )
 
-// TestPagesThatStartDev runs the sh blocks of the pages that start a dev cluster themselves.
-func TestPagesThatStartDev(t *testing.T) {
-	startDev(t)
-	for _, page := range devPages {
-		t.Run(page, func(t *testing.T) {
-			out := runPage(t, exec.CommandContext(t.Context(), "bash", "-c", scriptOf(t, page)))
-			if !bytes.Contains(out, []byte("PINNED")) {
-				t.Errorf("nothing is PINNED")
-			}
-		})
+// The README begins with a command that stores the manual and prints its link, and with the one for the tests.
+func TestREADME(t *testing.T) {
+	if got, want := commandsOf(t, root, "README.md")[:2], []string{firstCommand, testCommand}; !slices.Equal(got, want) {
+		t.Fatalf("the first commands are %q, want %q", got, want)
+	}
+	printed := startDev(t, firstCommand)
+	link := regexp.MustCompile(`with 2 copies:\s+(http://\S+)`).FindStringSubmatch(printed)
+	if link == nil {
+		t.Fatalf("no link in\n%s", printed)
+	}
+	runPage(t, root, exec.CommandContext(t.Context(), "bash", "-c", "curl -fsS "+link[1]+"/concepts.md | cmp - docs/concepts.md"))
+	if out := runDevPage(t, root, "README.md"); bytes.Count(out, []byte("PINNED")) != 2 {
+		t.Errorf("want two copies that are PINNED")
 	}
 }
 
+func TestQuickStart(t *testing.T) {
+	startDev(t, devCommand)
+	runDevPage(t, root, "docs/quickstart.md")
+}
+
+// runDevPage runs the sh blocks of one of devPages, whose cluster must be running.
+func runDevPage(t *testing.T, tree, page string) []byte {
+	t.Helper()
+	out := runPage(t, tree, exec.CommandContext(t.Context(), "bash", "-c", scriptOf(t, tree, page)))
+	if !bytes.Contains(out, []byte("PINNED")) {
+		t.Errorf("nothing is PINNED")
+	}
+	return out
+}
+
+// devPages start a dev cluster themselves.
 var devPages = []string{"README.md", "docs/quickstart.md"}
 
 // scriptOf returns the commands of a page as one bash script.
-func scriptOf(t *testing.T, page string) string {
+func scriptOf(t *testing.T, tree, page string) string {
 	t.Helper()
 	script := "set -euo pipefail\n"
-	for _, c := range commandsOf(t, page) {
-		// CI runs the test command itself, and startDev runs the other two.
-		if c != testCommand && c != buildCommand && c != devCommand {
+	for _, c := range commandsOf(t, tree, page) {
+		// CI runs the test command itself, and startDev runs the others.
+		if !slices.Contains([]string{testCommand, buildCommand, devCommand, firstCommand}, c) {
 			script += fmt.Sprintf("echo %s >&2\n%s\n", quote("$ "+c), c)
 		}
 	}
 	return script
 }
 
-// runPage runs a page's script in the checkout and returns its output.
-func runPage(t *testing.T, shell *exec.Cmd) []byte {
+// runPage runs a page's script in a source tree and returns its output.
+func runPage(t *testing.T, tree string, shell *exec.Cmd) []byte {
 	t.Helper()
-	shell.Dir = root
-	before, _ := filepath.Glob(root + "/*")
+	shell.Dir = tree
+	before, _ := filepath.Glob(tree + "/*")
 	out, err := outputWithin(scriptTime, shell)
 	if err != nil {
 		t.Fatalf("the last command failed: %v\n%s", err, out)
 	}
-	if after, _ := filepath.Glob(root + "/*"); !slices.Equal(after, before) {
+	if after, _ := filepath.Glob(tree + "/*"); !slices.Equal(after, before) {
 		t.Errorf("the commands leave files in the checkout; use mktemp. It has %v", after)
 	}
 	t.Logf("%s", out)
 	return out
 }
 
-// build returns the directory of the programs that the README's build command makes.
+// build returns the directory of the programs that the quick start's build command makes.
 func build(t *testing.T) string {
 	t.Helper()
 	bin, err := built()
@@ -98,13 +115,12 @@ var built = sync.OnceValues(func() (string, error) {
 	return filepath.Abs(filepath.Join(root, "bin"))
 })
 
-// pagesWithCommands returns the README and every page with an sh block, except the tutorial, which
-// has its own test.
-func pagesWithCommands(t *testing.T) []string {
+// pagesWithCommands returns the README and every page of the user's manual with an sh block.
+func pagesWithCommands(t *testing.T, tree string) []string {
 	t.Helper()
 	pages := []string{"README.md"}
-	err := fs.WalkDir(os.DirFS(root), "docs", func(page string, _ fs.DirEntry, err error) error {
-		if err == nil && path.Ext(page) == ".md" && path.Base(page) != "tutorial.md" && len(commandsOf(t, page)) > 0 {
+	err := fs.WalkDir(os.DirFS(tree), "docs", func(page string, _ fs.DirEntry, err error) error {
+		if err == nil && path.Ext(page) == ".md" && !strings.HasPrefix(page, "docs/internals/") && len(commandsOf(t, tree, page)) > 0 {
 			pages = append(pages, page)
 		}
 		return err
@@ -116,9 +132,9 @@ func pagesWithCommands(t *testing.T) []string {
 }
 
 // commandsOf returns what follows "$ " in the sh blocks of a page.
-func commandsOf(t *testing.T, page string) []string {
+func commandsOf(t *testing.T, tree, page string) []string {
 	t.Helper()
-	src, err := os.ReadFile(filepath.Join(root, page))
+	src, err := os.ReadFile(filepath.Join(tree, page))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,73 +155,6 @@ func commandsOf(t *testing.T, page string) []string {
 }
 
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
-
-// startDev starts the README's three peers and stops them when the test ends.
-func startDev(t *testing.T) {
-	t.Helper()
-	if resp, err := http.Get(devReady); err == nil {
-		resp.Body.Close()
-		t.Fatalf("something listens where the first peer should: %s", devReady)
-	}
-	var out bytes.Buffer
-	t.Setenv("PATH", build(t)+string(filepath.ListSeparator)+os.Getenv("PATH"))
-	t.Setenv("CLUSTER_CTL_HOST", "127.0.0.1:9094") // overrides the developer's saved login
-	t.Setenv("CLUSTER_CTL_CLUSTER", "")
-	dev := exec.Command("bash", "-c", "exec "+devCommand)
-	dev.Dir, dev.Stdout, dev.Stderr = root, &out, &out
-	dev.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := dev.Start(); err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- dev.Wait() }()
-	t.Cleanup(func() { stopDev(t, dev, ended, &out) })
-
-	ctx, cancel := context.WithTimeout(t.Context(), startTime)
-	defer cancel()
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		if resp, err := http.Get(devReady); err == nil {
-			resp.Body.Close()
-			if resp.StatusCode == http.StatusOK {
-				return
-			}
-		}
-		select {
-		case <-tick.C:
-		case err := <-ended:
-			ended <- err
-			t.Fatalf("dev ended: %v", err)
-		case <-ctx.Done():
-			t.Fatalf("dev was not ready within %s", startTime)
-		}
-	}
-}
-
-// stopDev interrupts dev as Ctrl-C does.
-func stopDev(t *testing.T, dev *exec.Cmd, ended chan error, out *bytes.Buffer) {
-	t.Helper()
-	// The group may be gone already; then Wait has said why.
-	_ = syscall.Kill(-dev.Process.Pid, syscall.SIGINT)
-	select {
-	case err := <-ended:
-		if err != nil {
-			t.Errorf("dev: %v", err)
-		}
-		if resp, err := http.Get(devReady); err == nil {
-			resp.Body.Close()
-			t.Errorf("dev ended and left a peer behind")
-		}
-		if t.Failed() {
-			t.Logf("%s", out)
-		}
-	case <-time.After(stopTime):
-		_ = syscall.Kill(-dev.Process.Pid, syscall.SIGKILL)
-		<-ended
-		t.Errorf("dev did not stop within %s of ^C\n%s", stopTime, out.String())
-	}
-}
 
 // TestBenchmarksOfPage runs each documented benchmark once, with small inputs.
 func TestBenchmarksOfPage(t *testing.T) {

@@ -21,8 +21,12 @@ const (
 // The examples work with their defaults.
 func TestExamplesOnDev(t *testing.T) {
 	t.Setenv("CLUSTER_WEBHOOKS_ALLOW", "127.0.0.1")
-	startDev(t)
-	runExamples(t, func(ctx context.Context, script string) *exec.Cmd { return exec.CommandContext(ctx, script) })
+	startDev(t, devCommand)
+	runExamples(t, launchLocally)
+}
+
+func launchLocally(ctx context.Context, script string) *exec.Cmd {
+	return exec.CommandContext(ctx, script)
 }
 
 // launcher prepares the command that runs an example's script.
