@@ -24,8 +24,7 @@
 //
 // # What is stable
 //
-// The exported names of all importable packages keep working; fields, methods, error codes and
-// settings may be added. Newer versions read the data directories, logs and exports of older ones.
-// See docs/reference/stability.md. Prefer this package, client and api, which are designed for use
-// by other programs.
+// This package, client and api are the stable Go API; fields, methods, error codes and settings
+// may be added. All other packages may change in any release. Newer versions read the data
+// directories, logs and exports of older ones. See docs/reference/stability.md.
 package holdfast
