@@ -79,9 +79,10 @@ func TestWithoutKuboDefaults(t *testing.T) {
 		}
 		members = append(members, p.Machine)
 	}
+	const upnpDiscovery = "239.255.255.250:1900" // ipfs.port_mapping is on in every release
 	allowed := slices.Concat(d.Internet.Servers, members, []*fixture.Machine{provider.Machine})
 	for _, c := range d.Internet.Contacts(members...) {
-		if !slices.ContainsFunc(allowed, func(m *fixture.Machine) bool { return m.Name == c.To }) {
+		if fmt.Sprint(c.Addr) != upnpDiscovery && !slices.ContainsFunc(allowed, func(m *fixture.Machine) bool { return m.Name == c.To }) {
 			t.Errorf("a contact with neither a DHT server, a member nor the provider: %+v", c)
 		}
 	}
