@@ -1,7 +1,7 @@
 # The checks that take turns in .ci/run, because together they would double its time. A commit gets one turn, and
-# each should take at most twelve minutes of CPU time. A turn NAME is the function turn_NAME. If prepare_NAME exists,
+# each should take at most seven minutes on two cores. A turn NAME is the function turn_NAME. If prepare_NAME exists,
 # it runs earlier, at idle priority, and builds what the turn needs.
-turns=(install race servers networks sizes seeds)
+turns=(containers packages race race_long servers networks sizes plans seeds manual)
 
 # The process tests that belong to a turn. All others run for every commit.
 server_tests='S3Target|S3TargetMistakes|BackupToProviders|KillsDamageNoSnapshot|ScheduledBackupOutlivesItsLeader'
@@ -15,22 +15,26 @@ size_tests+='|ManyPeers|LargeClusterFindsRootsThroughTheLeader|RealTree'
 tests_in_turns="^Test($server_tests|$network_tests|$size_tests|ExternalModule|Tutorial|BenchmarksOfPage)\$"
 
 # Without a test to run, the package only builds Compose and the base image, if they are missing.
-prepare_install() {
+prepare_containers() {
     step 'Compose and the base image' go test -tags e2e -count 1 -timeout 0 -run - ./test/compose
 }
 
-# Containers mostly wait, and the scheduler gives their cgroups a share of their own. That step skips with a message
-# if no Docker engine is running.
-turn_install() {
-    step 'docker compose' process_tests ./test/compose &
-    local containers=$!
+# The step skips with a message if no Docker engine is running.
+turn_containers() {
+    step 'docker compose' process_tests ./test/compose
+}
+
+turn_packages() {
     step 'a program in another module' real_processes -run '^TestExternalModule$'
-    step 'archives, the Debian package and go install' process_tests ./test/packages # in network namespaces
-    wait $containers
+    step 'archives, the Debian package and go install' process_tests ./test/packages
 }
 
 turn_race() {
-    step 'race detector, some packages' race_some
+    step 'race detector, a quarter of the quick packages' race_detector quick_share
+}
+
+turn_race_long() {
+    step 'race detector, two packages that take long' race_detector costly_share
 }
 
 prepare_servers() {
@@ -39,12 +43,10 @@ prepare_servers() {
 
 turn_servers() {
     step 'real processes with S3 and ACME' real_processes -run "^Test($server_tests)\$"
-    step 'benchmarks of the manual' process_tests -run '^TestBenchmarksOfPage$' ./test/docs
 }
 
 turn_networks() {
     step 'real processes behind NAT, in regions and on the small internet' real_processes -run "^Test($network_tests)\$"
-    step 'the tutorial' process_tests -run '^TestTutorial$' ./test/docs
 }
 
 prepare_sizes() {
@@ -53,6 +55,15 @@ prepare_sizes() {
 
 turn_sizes() {
     step 'real processes with large inputs' real_processes -run "^Test($size_tests)\$"
+}
+
+turn_manual() {
+    step 'benchmarks of the manual' process_tests -run '^TestBenchmarksOfPage$' ./test/docs
+    step 'the tutorial' process_tests -run '^TestTutorial$' ./test/docs
+}
+
+turn_plans() {
+    step 'simulation, the plans of fixed faults' env SLOW=1 go test -count 1 -timeout 45m -run '^TestPlans$' ./internal/testing/sim
 }
 
 # The seeds follow those of "go test ./...". From 100 on, the combined test requires that it reaches every step and fault.
@@ -84,18 +95,16 @@ costly_packages=$(printf './%s\n' cluster cluster-ctl pintracker state consensus
     pintracker/internal/store internal/http/httpserver internal/observe/webhook internal/replica/watch cluster/proving \
     internal/pinset/backup pintracker/internal/scrub internal/apps/follow cluster-ctl/source restapi/pinsvc internal/archive)
 
-# "make race" has all packages, also those that link Kubo. The longest come first, so that they do not run alone at the end.
-raced_packages() {
-    local without_kubo
-    without_kubo=$(test_programs | grep -Fv ' github.com/ipfs/kubo/' | cut -d ' ' -f 1)
-    grep -Fx -e "$without_kubo" <<<"$costly_packages" | one_in 12
-    grep -Fxv -e "$costly_packages" -e ./internal/testing/lint <<<"$without_kubo" | one_in 4
-}
+# "make race" has all packages, also those that link Kubo.
+without_kubo() { test_programs | grep -Fv ' github.com/ipfs/kubo/' | cut -d ' ' -f 1; }
+costly_share() { one_in 9 <<<"$costly_packages"; }
+quick_share() { without_kubo | grep -Fxv -e "$costly_packages" -e ./internal/testing/lint | one_in 4; }
 
 # Without inlining and debug information the dependencies compile a third faster. The busiest code keeps its inlining.
 with_race=(-race '-gcflags=all=-l -dwarf=false' -gcflags={std,github.com/cockroachdb/...,./...}=-dwarf=false)
 
-race_some() {
+# "race_detector COMMAND" tests the packages that COMMAND prints.
+race_detector() {
     # shellcheck disable=SC2046
-    SLOW=1 CGO_ENABLED=1 go test "${with_race[@]}" -timeout 15m $(raced_packages)
+    SLOW=1 CGO_ENABLED=1 go test "${with_race[@]}" -timeout 15m $("$1")
 }
