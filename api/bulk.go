@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -37,6 +38,7 @@ type BulkLine struct {
 	Unpin   bool       `codec:",omitempty"`
 	Force   bool       `codec:",omitempty"` // apply the line even if the pin is protected
 	Options PinOptions `codec:",omitempty"`
+	Reset   Reset      `codec:",omitempty"` // in JSON, "clear" and "replace_options"
 	// Claim, if set, restricts an unpin to one Pinning Service API request; see RequestKey.
 	Claim *string `codec:",omitempty"`
 	// Import is set if the pin comes from an export. It is not part of the JSON form.
@@ -80,6 +82,7 @@ type bulkJSON struct {
 	Path    string `json:"path"`
 	Cid     string `json:"cid"`
 	PinOptions
+	Reset
 	Type     PinType            `json:"type"`
 	MaxDepth syntax.JSONInteger `json:"max_depth"`
 	Sharding *Sharding          `json:"sharding"`
@@ -154,6 +157,9 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 	l.Options.ReplicationFactorMin, l.Options.ReplicationFactorMax = int(in.ReplicationFactorMin), int(in.ReplicationFactorMax)
 	l.Options.Protect = in.Protect != nil && *in.Protect
 	l.Options.ExpireAt, l.Options.Metadata, l.Options.MaxSize = time.Time(in.ExpireAt), in.Metadata, Bytes(in.MaxSize)
+	if l.Reset = in.Reset; in.Protect != nil && !*in.Protect {
+		l.Reset.Clear = append(l.Reset.Clear, "protect")
+	}
 	var err error
 	if depth := int(in.MaxDepth); depth != -1 && (depth != 0 || l.Options.Mode == "") {
 		if l.Options.Mode, err = l.Options.Mode.withDepth(depth); err != nil {
@@ -164,7 +170,7 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 	if l.Options.Origins, err = ParseOrigins(in.Origins); err != nil {
 		return err
 	}
-	return l.Options.Validate()
+	return cmp.Or(l.Options.Validate(), l.Reset.Validate())
 }
 
 // decode parses data, rejecting input that encoding/json would silently change or drop.
@@ -265,6 +271,8 @@ func (l *BulkLine) AppendJSON(to []byte) ([]byte, error) {
 	w.put("confirm", l.Confirm, l.Confirm != "")
 	w.put("name", l.Options.Name, l.Unpin && l.Options.Name != "")
 	if !l.Unpin {
+		w.put("clear", l.Reset.Clear, len(l.Reset.Clear) > 0)
+		w.put("replace_options", true, l.Reset.All)
 		for _, option := range Options {
 			if option.Given(&l.Options) {
 				w.put(option.Key, option.Value(&l.Options), true)

@@ -241,7 +241,7 @@ var Options = []*Option{
 
 	newOption(Option{Key: "protect", Update: Asked, Since: 2,
 		Params: []Param{{Name: "protect", Kind: Switch,
-			Means:   "require `force` to unpin; pinning again keeps the protection unless `force` is set",
+			Means:   "require `force` to unpin; `force` with `clear=protect` removes the protection",
 			Example: "true",
 			Flag:    "protect", Help: "require --force to unpin; does not prevent expiry",
 			Read: func(o *PinOptions, in Given) (err error) {

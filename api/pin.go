@@ -191,12 +191,14 @@ type PinRequest struct {
 	// Replaces names the request that the caller is about to retire in favour of this one, and whose place in max-pins
 	// and max-pending this one may take. Only peers set it, and older leaders ignore it.
 	Replaces *ClaimID `json:"-" codec:",omitempty"`
-	// Force allows the options to remove an existing pin's protection, expire it earlier or reduce its depth.
+	// Force allows a request to clear an existing pin's protection, expire it earlier or reduce its depth.
 	Force bool `json:",omitempty"`
-	// Keep merges Options into an existing pin instead of replacing it: unset options are preserved,
-	// and the expiry is never moved earlier.
+	// Reset names the options of an existing pin that do not stay although Options leaves them unset.
+	Reset Reset `json:",omitzero" codec:",omitempty"`
+	// Keep never gives an existing pin an earlier expiry or a lower size limit.
 	Keep bool
-	// Claim distinguishes several requests of one namespace for the same CID; see ClaimID.Key.
+	// Claim distinguishes several requests of one namespace for the same CID; see ClaimID.Key. Without Keep, Options
+	// replaces all options of such a claim.
 	Claim string `json:",omitempty"`
 	By    Caller // the caller
 	// TraceParent is the W3C trace context of a forwarded request, if it is traced. Only peers set it.

@@ -45,7 +45,8 @@ func (c *Client) AlertHistory(ctx context.Context) ([]api.AlertRecord, error) {
 	return invokeAs[[]api.AlertRecord](ctx, c.sender, ops.Alerts, true)
 }
 
-// Pin adds a CID to the pinset and returns the stored pin.
+// Pin adds a CID to the pinset and returns the stored pin. An existing pin keeps the options that are not set,
+// except its expiry.
 func (c *Client) Pin(ctx context.Context, id api.Cid, options api.PinOptions) (api.PinResult, error) {
 	return c.write(ctx, call{method: http.MethodPost, path: "/pins/" + id.String(), query: options.Query()})
 }
@@ -54,14 +55,20 @@ func (c *Client) Pin(ctx context.Context, id api.Cid, options api.PinOptions) (a
 // that lacks one also lacks the safeguard.
 var overrides = []string{"force", "confirm"}
 
-// PinPath is like Pin for any input of api.ParsePath. With force, the options may remove a pin's
-// protection, make a protected pin expire earlier, or reduce a pin's depth.
+// PinPath is like Pin for any input of api.ParsePath. With force, the options may make a protected pin keep
+// less, or reduce a pin's depth.
 func (c *Client) PinPath(ctx context.Context, path string, options api.PinOptions, force bool) (api.PinResult, error) {
+	return c.Repin(ctx, path, options, api.Reset{}, force)
+}
+
+// Repin is like PinPath, and first returns some options of an existing pin to their defaults.
+func (c *Client) Repin(ctx context.Context, path string, options api.PinOptions, reset api.Reset, force bool) (api.PinResult, error) {
 	at, err := pinURLPath(path)
 	if err != nil {
 		return api.PinResult{}, err
 	}
 	q := options.Query()
+	maps.Copy(q, ops.Reset.Values(reset))
 	if force {
 		q.Set("force", "true")
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 	"sync/atomic"
 
 	"github.com/dustin/go-humanize/english"
@@ -42,6 +43,7 @@ type bulkRun struct {
 	confirmer *unpinConfirmer // set for unpins only
 	waiter    *listWait       // nil without --wait
 	options   api.PinOptions
+	reset     api.Reset
 	first     int
 	key       string
 	in        *listFile
@@ -249,6 +251,7 @@ func (b *bulkRun) line(record *pinlist.Record) api.BulkLine {
 		return api.BulkLine{Err: api.AsError(err)}
 	}
 	line.Force = line.Force || b.force
+	line.Reset = api.Reset{Clear: slices.Concat(b.reset.Clear, line.Reset.Clear), All: b.reset.All || line.Reset.All}
 	switch {
 	case b.unpin: // ignore the other options, so that a pin listing is valid input
 		line.Unpin, line.Options = true, api.PinOptions{Name: line.Options.Name}

@@ -48,9 +48,9 @@ func (p *program) storedPath(ctx context.Context, link string) string {
 }
 
 // pinLink pins what a pasted link means.
-func (p *program) pinLink(ctx context.Context, link string, options api.PinOptions, force bool) (result api.PinResult, _ error) {
+func (p *program) pinLink(ctx context.Context, link string, options api.PinOptions, reset api.Reset, force bool) (result api.PinResult, _ error) {
 	err := p.withReadings(link, func(path string) (err error) {
-		result, err = p.cluster.PinPath(ctx, path, options, force)
+		result, err = p.cluster.Repin(ctx, path, options, reset, force)
 		return err
 	})
 	return result, err

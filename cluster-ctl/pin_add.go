@@ -15,16 +15,17 @@ func pinAddCommand(p *program) *cli.Command {
 		ArgsUsage: "CID|PATH",
 		Description: "Returns once a majority of the voters has stored the pin. The allocated peers then fetch the content in the " +
 			"background; use --wait to wait for them.\n\n" +
-			"Pinning a CID again replaces its options: those that you omit, such as the name, metadata, expiry and replication, " +
-			"are reset to their defaults. Only protection is kept.\n\n" +
+			"Pinning a CID again changes only the options that you give, and ends an expiry that you do not repeat. " +
+			"Without any option, it also makes a direct or depth-limited pin recursive. " +
+			"If the CID was uploaded under several names, --name selects one.\n\n" +
 			"With --from, each line of the file is one pin. A CSV row or JSON object can set its own options, such as " +
 			"{\"cid\": \"bafy…\", \"name\": \"a\", \"replication_factor_min\": 2}; other options come from the flags. " +
 			"--wait then waits for every pin of the file.\n\n" +
 			"Examples:\n  cluster-ctl pin add --name photos --replication 3 --wait CID\n  cluster-ctl pin add --from cids.txt",
 		Flags: slices.Concat([]cli.Flag{
-			&cli.BoolFlag{Name: "force", Usage: "for an existing pin: remove its protection (unless --protect is set), allow a smaller depth, " +
-				"and allow fewer copies or an earlier expiry despite protection"},
-		}, pinFlags(), waitFlags(), fromFlags()),
+			&cli.BoolFlag{Name: "force", Usage: "for an existing pin: allow a smaller depth and, despite protection, fewer copies, " +
+				"an earlier expiry or --clear protect; alone, remove the protection"},
+		}, resetFlags(), pinFlags(), waitFlags(), fromFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("from") {
 				return p.pinFrom(c)
@@ -33,20 +34,36 @@ func pinAddCommand(p *program) *cli.Command {
 			if _, err := pathArg(c); err != nil {
 				return err
 			}
-			options, err := p.pinOptions(c)
+			options, reset, err := p.pinChanges(c)
 			if err != nil {
 				return err
 			}
 			return p.changePin(c, api.StatusPinned, func() (api.PinResult, error) {
-				return p.pinLink(c.Context, c.Args().First(), options, c.Bool("force"))
+				return p.pinLink(c.Context, c.Args().First(), options, reset, c.Bool("force"))
 			})
 		},
 	}
 }
 
+// pinChanges returns what the flags of 'pin add' set and reset.
+func (p *program) pinChanges(c *cli.Context) (api.PinOptions, api.Reset, error) {
+	reset, err := readReset(c)
+	if err != nil {
+		return api.PinOptions{}, reset, err
+	}
+	if err := reset.Validate(); err != nil {
+		return api.PinOptions{}, reset, usagef("--clear: %v", err)
+	}
+	options, err := p.pinOptions(c)
+	if !c.IsSet("mode") && !c.IsSet("max-depth") {
+		options.Mode = "" // an existing pin or a line of the list decides
+	}
+	return options, reset, err
+}
+
 // pinFrom pins every entry of the --from file.
 func (p *program) pinFrom(c *cli.Context) error {
-	options, err := p.pinOptions(c)
+	options, reset, err := p.pinChanges(c)
 	if err != nil {
 		return err
 	}
@@ -56,10 +73,7 @@ func (p *program) pinFrom(c *cli.Context) error {
 		return err
 	}
 	defer input.Close()
-	run.force = c.Bool("force")
-	if run.options = options; !c.IsSet("mode") && !c.IsSet("max-depth") {
-		run.options.Mode = "" // let each line choose its mode
-	}
+	run.options, run.reset, run.force = options, reset, c.Bool("force")
 	return run.run(c)
 }
 
@@ -85,7 +99,7 @@ func pinUpdateCommand(p *program) *cli.Command {
 				return err
 			}
 			options.PinUpdate = from
-			return p.changePin(c, api.StatusPinned, func() (api.PinResult, error) { return p.pinLink(c.Context, path, options, false) })
+			return p.changePin(c, api.StatusPinned, func() (api.PinResult, error) { return p.pinLink(c.Context, path, options, api.Reset{}, false) })
 		},
 	}
 }

@@ -1,53 +1,85 @@
 package cluster
 
 import (
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-func TestPinningAgainSaysWhatItResets(t *testing.T) {
-	precious := factors(3, 3)
-	precious.Name, precious.Metadata = "precious", map[string]string{"owner": "ann"}
-	precious.ExpireAt = time.Date(2100, 1, 2, 3, 4, 5, 0, time.UTC)
-	all := []string{`name="precious"`, `replication-min="3"`, `replication-max="3"`, `meta-owner="ann"`, `expire-at="2100-01-02T03:04:05Z"`, "--metadata"}
-	pin := func(req api.PinRequest) func(*tenantWorld, string) string {
-		req.Cid = testCid(1)
-		return func(w *tenantWorld, ns string) string { return w.write(ns, req).Warning }
-	}
+// precious returns options that no default has.
+func precious() api.PinOptions {
+	return api.PinOptions{ReplicationFactorMin: 3, ReplicationFactorMax: 3, Name: "precious", Mode: "recursive-2", Protect: true,
+		Metadata: map[string]string{"owner": "ann", "year": "2026"}, Avoid: []string{"zone=attic"}, SpreadBy: []string{"rack"},
+		Priority: api.PriorityHigh, MaxSize: 1 << 20}
+}
+
+func TestPinningAgainChangesOnlyWhatItNames(t *testing.T) {
 	for name, test := range map[string]struct {
-		claim string // of the first pin
-		again func(*tenantWorld, string) string
-		want  []string
+		again api.PinRequest
+		want  func(*api.PinOptions)
 	}{
-		"pin": {again: pin(api.PinRequest{}), want: all},
-		"bulk": {want: all, again: func(w *tenantWorld, ns string) string {
-			return w.bulkLine(w.as(ns), api.BulkLine{Cid: testCid(1)}).Warning
-		}},
-		"update": {want: all[:4], again: func(w *tenantWorld, ns string) string {
-			w.pin(ns, 2, api.PinOptions{})
-			return w.pin(ns, 1, api.PinOptions{PinUpdate: testCid(2), ExpireAt: precious.ExpireAt}).Warning
-		}},
-		"add":             {again: pin(api.PinRequest{Keep: true}), want: []string{all[4], "--expire-in"}},
-		"after a request": {claim: requestKey, again: pin(api.PinRequest{}), want: []string{all[0], all[3]}},
-		"same options":    {again: pin(api.PinRequest{Options: precious})},
-		"other values": {again: pin(api.PinRequest{Options: api.PinOptions{Name: "other", ReplicationFactorMin: 1, ReplicationFactorMax: 1,
-			Metadata: map[string]string{"owner": "bob"}, ExpireAt: precious.ExpireAt.Add(time.Hour)}})},
-		"other namespace": {again: func(w *tenantWorld, _ string) string { return w.pin("b", 1, api.PinOptions{}).Warning }},
+		"nothing":  {api.PinRequest{}, func(o *api.PinOptions) { o.Mode = api.ModeRecursive }},
+		"protect":  {api.PinRequest{Options: api.PinOptions{Protect: true}}, func(*api.PinOptions) {}},
+		"name":     {api.PinRequest{Options: api.PinOptions{Name: "other"}}, func(o *api.PinOptions) { o.Name = "other" }},
+		"metadata": {api.PinRequest{Options: api.PinOptions{Metadata: map[string]string{"year": "2027"}}}, func(o *api.PinOptions) { o.Metadata["year"] = "2027" }},
+		"fewer copies by force": {api.PinRequest{Options: factors(1, 1), Force: true},
+			func(o *api.PinOptions) { o.ReplicationFactorMin, o.ReplicationFactorMax = 1, 1 }},
+		"clear": {api.PinRequest{Reset: api.Reset{Clear: []string{"name", "meta-year", "replication", "avoid", "max-size", "protect"}}, Force: true},
+			func(o *api.PinOptions) {
+				o.Name, o.ReplicationFactorMin, o.ReplicationFactorMax, o.Avoid, o.MaxSize, o.Protect = "", 2, 2, nil, 0, false
+				delete(o.Metadata, "year")
+			}},
+		"other metadata": {api.PinRequest{Reset: api.Reset{Clear: []string{"metadata"}}, Options: api.PinOptions{Metadata: map[string]string{"a": "1"}}},
+			func(o *api.PinOptions) { o.Metadata = map[string]string{"a": "1"} }},
+		"replace": {api.PinRequest{Reset: api.Reset{All: true}, Options: api.PinOptions{Name: "plain"}, Force: true},
+			func(o *api.PinOptions) {
+				*o = api.PinOptions{Name: "plain", Mode: api.ModeRecursive, ReplicationFactorMin: 2, ReplicationFactorMax: 2}
+			}},
+		"only force": {api.PinRequest{Force: true}, func(o *api.PinOptions) { o.Mode, o.Protect = api.ModeRecursive, false }},
+		"update":     {api.PinRequest{Options: api.PinOptions{PinUpdate: testCid(2)}}, func(o *api.PinOptions) { o.Mode, o.PinUpdate = api.ModeRecursive, testCid(2) }},
 	} {
-		inBothNamespaces(t, name, func(t *testing.T, w *tenantWorld, ns string) {
-			w.write(ns, api.PinRequest{Cid: testCid(1), Claim: test.claim, Options: precious})
-			got := test.again(w, ns)
-			for _, want := range test.want {
-				if !strings.Contains(got, want) {
-					t.Errorf("the warning lacks %s: %q", want, got)
+		for _, route := range []string{"pin", "bulk"} {
+			inBothNamespaces(t, route+" "+name, func(t *testing.T, w *tenantWorld, ns string) {
+				w.pin(ns, 2, api.PinOptions{})
+				first := w.pin(ns, 1, precious()).Pin
+				time.Sleep(time.Hour)
+				var warning string
+				if test.again.Cid = testCid(1); route == "bulk" {
+					warning = w.bulkLine(w.as(ns), api.BulkLine{Cid: testCid(1), Options: test.again.Options, Reset: test.again.Reset, Force: test.again.Force}).Warning
+				} else {
+					warning = w.write(ns, test.again).Warning
 				}
-			}
-			if test.want == nil && got != "" {
-				t.Errorf("a needless warning: %s", got)
-			}
-		})
+				want := precious()
+				test.want(&want)
+				if got := w.claim(ns, 1); !got.Options.Same(want) || !got.Created.Equal(first.Timestamp) || warning != "" {
+					t.Errorf("got  %+v\nwant %+v\ncreated %s, and first %s; warning %q", got.Options, want, got.Created, first.Timestamp, warning)
+				}
+			})
+		}
 	}
+}
+
+func TestPinBesideARequestKeepsItsNameShown(t *testing.T) {
+	inBothNamespaces(t, "pin", func(t *testing.T, w *tenantWorld, ns string) {
+		first := w.write(ns, api.PinRequest{Cid: testCid(1), Claim: requestKey, Options: api.PinOptions{Name: "site", Metadata: map[string]string{"a": "1"}}}).Pin
+		time.Sleep(time.Hour)
+		got := w.pin(ns, 1, api.PinOptions{Protect: true}).Pin
+		if got.Name != "site" || got.Metadata["a"] != "1" || !got.Protect || !got.Timestamp.Equal(first.Timestamp) {
+			t.Errorf("the namespace sees %+v", got)
+		}
+	})
+}
+
+func TestClearIsRefusedWithoutTheRightOrAnOption(t *testing.T) {
+	inBothNamespaces(t, "pin", func(t *testing.T, w *tenantWorld, ns string) {
+		w.pin(ns, 1, precious())
+		for option, want := range map[string]api.Code{"protect": api.CodeProtected, "colour": api.CodeInvalid, "erasure": api.CodeInvalid, "meta-": api.CodeInvalid} {
+			_, err := w.cluster.Pin(w.as(ns), api.PinRequest{Cid: testCid(1), Reset: api.Reset{Clear: []string{"name", option}}})
+			wantCode(t, option, err, want)
+		}
+		if got := w.claim(ns, 1).Options; !got.Same(precious()) {
+			t.Errorf("the pin has %+v", got)
+		}
+	})
 }

@@ -18,7 +18,10 @@ func (s *server) pin(w http.ResponseWriter, r *http.Request, q *query) {
 	if r.Header.Get(headerIdempotency) != "" && q.values.Get("expire-at") != "" {
 		now = now.Add(-ops.RetryWindow) // the leader refuses a time in the past, unless the request is a retry
 	}
-	options, force := q.pinOptions(now), q.boolean("force")
+	options, force, reset := q.pinOptions(now), q.boolean("force"), read(q, ops.Reset, api.Reset{})
+	if q.values.Get("mode")+q.values.Get("max-depth") == "" {
+		options.Mode = "" // an existing pin keeps its depth
+	}
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return
@@ -37,7 +40,7 @@ func (s *server) pin(w http.ResponseWriter, r *http.Request, q *query) {
 		s.fail(w, r, err)
 		return
 	}
-	result, err := s.service.Pin(r.Context(), api.PinRequest{Cid: c, Options: options, RequestID: id, Force: force})
+	result, err := s.service.Pin(r.Context(), api.PinRequest{Cid: c, Options: options, Reset: reset, RequestID: id, Force: force})
 	s.respondWrite(w, r, result, err)
 }
 

@@ -106,8 +106,9 @@ const (
 	byPath = "/pins/{space:ipfs|ipns|ipld}/{path:.+}"
 )
 
-var forcePinParam = route.Param{Name: "force", Kind: route.Bool,
-	Description: "remove protection (unless `protect` is set) and allow a smaller depth, and fewer copies or an earlier expiry despite protection; needs the `unpin` scope too"}
+var repinParams = append(ops.Reset.Docs(), route.Param{Name: "force", Kind: route.Bool,
+	Description: "allow a smaller depth and, despite protection, fewer copies, an earlier expiry or `clear=protect`; " +
+		"alone, remove the protection. It needs the `unpin` scope too"})
 
 // formerly returns e under the path that it once had in IPFS Cluster.
 func formerly(path string, e entry) entry {
@@ -124,8 +125,8 @@ func (s *server) pinOperations() []entry {
 		formerly("/pins/sync", recoverAll),
 		op("POST", byCid, s.pin, route.Route{
 			Scope: api.ScopePin, Reach: route.OneNamespace,
-			Summary: "Pins a CID or updates its pin. Success means that a quorum has stored the pin; the blocks are fetched afterwards.",
-			Params:  []route.Param{forcePinParam}, Sets: ops.PinOptions.Sets, Responses: []any{api.Pin{}},
+			Summary: "Pins a CID, or changes the options of its pin that the request names. Success means that a quorum has stored the pin; the blocks are fetched afterwards.",
+			Params:  repinParams, Sets: ops.PinOptions.Sets, Responses: []any{api.Pin{}},
 			Errors: route.WithCodes(route.AllocateErrors, api.CodeProtected), Example: "name=docs&replication-min=2&meta-project=a"}),
 		op("POST", "/pins", s.bulk, route.Route{
 			Scope: api.ScopePin, OrScope: api.ScopeUnpin, Reach: route.OneNamespace,
@@ -146,7 +147,7 @@ func (s *server) pinOperations() []entry {
 		op("POST", byPath, s.pin, route.Route{
 			Scope: api.ScopePin, Reach: route.OneNamespace,
 			Summary: "Resolves a path and pins the resulting CID.",
-			Params:  []route.Param{forcePinParam}, Sets: ops.PinOptions.Sets, Responses: []any{api.Pin{}},
+			Params:  repinParams, Sets: ops.PinOptions.Sets, Responses: []any{api.Pin{}},
 			Errors: route.WithCodes(route.AllocateErrors, api.CodeNotFound, api.CodeProtected)}),
 		recoverOne,
 		formerly("/pins/{cid}/sync", recoverOne),

@@ -72,7 +72,7 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) (_ []api
 		if lines[i].Import != nil { // importers ignore the pin, so do not send it back
 			d.results[i].Pin = api.Pin{}
 		} else if result := &d.results[i]; result.Err == nil && !lines[i].Unpin {
-			result.Warning = c.withSpreadWarning(result.Warning+" "+c.resultWarning(new(d.request(&lines[i])), &api.PinResult{Pin: result.Pin}), result.Pin)
+			result.Warning = c.withSpreadWarning(c.resultWarning(new(d.request(&lines[i])), &api.PinResult{Pin: result.Pin}), result.Pin)
 		} else if result.Err == nil {
 			result.Warning = cmp.Or(result.Warning, c.namedWarning(d.by, result.Pin))
 		} else if lines[i].Unpin && lines[i].Claim == nil {
@@ -222,7 +222,7 @@ func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now t
 }
 
 func (d *bulkDecision) request(line *api.BulkLine) api.PinRequest {
-	return api.PinRequest{Cid: line.Cid, Options: line.Options, RequestID: line.RequestID, Force: line.Force, By: d.by}
+	return api.PinRequest{Cid: line.Cid, Options: line.Options, Reset: line.Reset, RequestID: line.RequestID, Force: line.Force, By: d.by}
 }
 
 func (d *bulkDecision) retryLookup(line *api.BulkLine, current api.Pin, now time.Time) agreement.Command {
@@ -233,7 +233,6 @@ func (d *bulkDecision) retryLookup(line *api.BulkLine, current api.Pin, now time
 }
 
 func (d *bulkDecision) planPin(ctx context.Context, i int, set claims.Set, now time.Time) (agreement.Command, error) {
-	d.results[i].Warning = "" // of an earlier round
 	req := d.request(&d.lines[i])
 	cmd, err := d.c.planClaim(ctx, req, set, now, d.place, true)
 	if err != nil {
@@ -242,7 +241,6 @@ func (d *bulkDecision) planPin(ctx context.Context, i int, set claims.Set, now t
 	if changesNothing(&set, &cmd) {
 		return nil, agreement.ErrNothingToDo
 	}
-	d.results[i].Warning = resetWarning(&req, &set, &cmd)
 	return d.c.encode(&set, &cmd), nil
 }
 

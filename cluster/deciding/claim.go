@@ -1,6 +1,7 @@
 package deciding
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -32,6 +33,10 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	if err := c.checkDenied(&req); err != nil {
 		return state.ClaimCommand{}, err
 	}
+	hasKey := req.Claim != ""
+	if req.Reset.All = req.Reset.All || hasKey && !req.Keep; !hasKey && req.Revision == 0 {
+		req.Claim = c.chooseRecord(&req, &set)
+	}
 	if err := checkClaimCount(set, namespace.Name, req.Claim, req.Replacing); err != nil {
 		return state.ClaimCommand{}, err
 	}
@@ -44,7 +49,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 		return state.ClaimCommand{}, changedError(req.Cid)
 	}
 	options, open, have, err := c.resolveOptions(req, own, now)
-	if err != nil {
+	if err = cmp.Or(err, checkRecordName(old, &options)); err != nil {
 		return state.ClaimCommand{}, err
 	}
 	claims.CapReplication(&options, namespace.Quota)
@@ -53,7 +58,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	version := c.deps.State.Version()
 	claim := api.Claim{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: req.Claim}, Options: options,
 		Inherited: storedInherited(version, open, &options), Created: c.creation.created(version, now), Creator: req.By.Principal()}
-	if exists && (req.Claim != "" || bulk && len(set.Of(namespace.Name)) > 1 && sameButForForm(old.Options, options)) {
+	if exists && (hasKey || bulk && len(set.Of(namespace.Name)) > 1 && sameButForForm(old.Options, options)) {
 		claim.Created, claim.Creator = old.Created, old.Creator
 	}
 	if req.Revision == 0 {

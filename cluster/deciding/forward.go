@@ -48,7 +48,7 @@ func (c *Pins) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, erro
 	if !req.Cid.Defined() {
 		return api.PinResult{}, api.Errorf(api.CodeInvalid, "a pin needs a CID")
 	}
-	if err := req.Options.Validate(); err != nil {
+	if err := cmp.Or(req.Options.Validate(), req.Reset.Validate()); err != nil {
 		return api.PinResult{}, err
 	}
 	if err := checkClaimKey(req.Cid, req.Claim); err != nil {

@@ -1,17 +1,12 @@
 package deciding
 
 import (
-	"cmp"
-	"slices"
-
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
-	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 )
 
 // unpinNames decides which names an unpin of an entire CID removes. One that removes all has no warning, because
-// released clients take any warning to mean that the CID stays, and do not wait.
+// clients take any warning to mean that the CID stays, and do not wait.
 type unpinNames struct {
 	given   string // on a bulk line
 	all     bool   // even if they are ambiguous; never for a bulk line, which may come from a listing by name
@@ -29,8 +24,7 @@ func (n *unpinNames) choose(req api.UnpinRequest, own, removable []api.Claim) ([
 		return claims.Without(removable, func(claim *api.Claim) bool { return !hasName(claim) }), nil
 	}
 	if !n.all && claims.Ambiguous(own) {
-		protected := slices.ContainsFunc(claims.WithoutNames(own), isProtected)
-		return nil, cmp.Or(reduction.AdmitRemoval(req.Cid, req.Force, protected), agreement.ErrNothingToDo)
+		return nil, claims.AmbiguousError(own)
 	}
 	return removable, nil
 }
@@ -48,8 +42,6 @@ func (c *Decider) unpinWarning(req api.UnpinRequest, pin api.Pin) string {
 		return claims.NamedWarning(c.deps.State, own)
 	case req.Claim != nil:
 		return claims.KeptWarning(own)
-	case claims.Ambiguous(own):
-		return claims.AmbiguousWarning(own)
 	}
 	return ""
 }

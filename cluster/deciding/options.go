@@ -13,19 +13,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// mergeOptions returns the options for re-pinning an existing pin. Options that the request omits
-// are kept, except that expiry and max-size take the more generous value, where unset means
-// unlimited. Only a request that replaces the pin can lower those.
+// mergeOptions is Amended for a request that may not shorten a pin's life: expiry and max-size take the more
+// generous value, where unset means unlimited.
 func mergeOptions(requested, current api.PinOptions) api.PinOptions {
-	out := current.Under(requested)
-	out.UserAllocations, out.PinUpdate = requested.UserAllocations, requested.PinUpdate // never carried over
-	out.ReplicationFactorMin, out.ReplicationFactorMax = mergeFactors(requested, current)
-	out.ExpireAt = laterExpiry(requested.ExpireAt, current.ExpireAt)
-	out.MaxSize = largerLimit(requested.MaxSize, current.MaxSize)
-	if len(current.Metadata) > 0 {
-		out.Metadata = maps.Clone(current.Metadata)
-		maps.Copy(out.Metadata, requested.Metadata)
-	}
+	out := current.Amended(requested)
+	out.ExpireAt, out.MaxSize = laterExpiry(requested.ExpireAt, current.ExpireAt), largerLimit(requested.MaxSize, current.MaxSize)
 	return out
 }
 
@@ -65,20 +57,6 @@ func inheritMaxSize(options *api.PinOptions, current *api.Pin) api.Bytes {
 		return options.MaxSize
 	}
 	return largerLimit(options.MaxSize, current.MaxSize)
-}
-
-// mergeFactors applies the requested replication factors and adjusts an omitted one only as far as needed.
-func mergeFactors(requested, current api.PinOptions) (lo, hi int) {
-	lo, hi = requested.ReplicationFactorMin, requested.ReplicationFactorMax
-	switch {
-	case lo == 0 && hi == 0:
-		return current.ReplicationFactorMin, current.ReplicationFactorMax
-	case lo == 0 && hi > 0 && current.ReplicationFactorMin > 0:
-		lo = min(current.ReplicationFactorMin, hi)
-	case hi == 0 && lo > 0 && current.ReplicationFactorMax > 0:
-		hi = max(current.ReplicationFactorMax, lo)
-	}
-	return lo, hi
 }
 
 // withoutReplacedBy removes the replaced-by marker: pinning a CID again cancels its pending

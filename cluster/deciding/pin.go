@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -60,8 +59,6 @@ func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (_ api.PinR
 	c.overReplicated.track(result.Pin)
 	if planned.isNew {
 		c.Unpins.credit(req.By, 1, c.deps.Wall())
-	} else {
-		result.Warning = strings.TrimSpace(planned.warning + " " + c.supersededWarning(&req, &result))
 	}
 	if req.Reallocate {
 		result.Pin, err = c.viewOf(req.By.In(), result.Pin)
@@ -80,9 +77,8 @@ func (c *Decider) noteReceiver(id api.Cid, by api.Caller) {
 
 // pinPlan is the decision on a pin request.
 type pinPlan struct {
-	cmd     agreement.Command
-	isNew   bool   // the CID is new to the caller's namespace
-	warning string // see resetWarning
+	cmd   agreement.Command
+	isNew bool // the CID is new to the caller's namespace
 }
 
 func (c *Decider) planPin(ctx context.Context, req api.PinRequest, current api.Pin, now time.Time, by placer) (pinPlan, error) {
@@ -98,8 +94,7 @@ func (c *Decider) planPin(ctx context.Context, req api.PinRequest, current api.P
 	if err != nil {
 		return pinPlan{}, err
 	}
-	warning := resetWarning(&req, &set, &cmd)
-	return pinPlan{cmd: c.encode(&set, &cmd), isNew: !set.Has(req.By.In()), warning: warning}, nil
+	return pinPlan{cmd: c.encode(&set, &cmd), isNew: !set.Has(req.By.In())}, nil
 }
 
 func changedError(id api.Cid) error {
@@ -167,9 +162,6 @@ func pinResult(result *state.Result) (out api.PinResult, err error) {
 // holders to start from. current is the caller's own pin or claim.
 func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.Time) (options api.PinOptions, open api.Inherited,
 	have []peer.ID, err error) {
-	if req.Force && reduction.Permitted(req.By, req.Force, current.Protect) {
-		current.Protect = false
-	}
 	file := takeFilename(&req, &current)
 	req.Options = withCodedFactors(req.Options)
 	options, have = req.Options, current.Allocations
@@ -177,13 +169,19 @@ func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.T
 	if req.Revision == 0 { // a request with a revision already carries the inherited options
 		options, have, from, err = c.inherit(req.By.In(), options, current, now)
 	}
-	if err == nil && req.Keep && current.Revision != 0 {
-		mode := options.Mode
-		from = current.Inherited
-		options, have = mergeOptions(req.Options, current.PinOptions), current.Allocations
-		options.Mode = cmp.Or(mode, options.Mode)
-		options = mergeWithMFS(api.Pin{Cid: req.Cid, PinOptions: req.Options}, current, options)
-		err = options.Validate() // the merged options may exceed a limit
+	switch {
+	case err != nil || current.Revision == 0:
+	case req.Keep:
+		req.Options.Mode = options.Mode
+		options, err = amendOptions(&req, req.Options, &current)
+		have, from = current.Allocations, current.Inherited
+	case req.Revision == 0 && !req.Reset.All:
+		named := withoutInherited(options, from, &req.Options)
+		options, err = amendOptions(&req, named, &current)
+		req.Options, from = named, current.Inherited
+	}
+	if req.Force && reduction.Permitted(req.By, req.Force, current.Protect) {
+		current.Protect = false
 	}
 	if err = cmp.Or(err, checkMFSScope(req.By, current), checkMFSScope(req.By, api.Pin{Cid: req.Cid, PinOptions: options})); err != nil {
 		return options, open, nil, err

@@ -3,14 +3,12 @@ package deciding
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
-	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 )
@@ -33,7 +31,7 @@ func withAdopters(set claims.Set, primary api.Claim, req *api.PinRequest) (put [
 		if request.Options.Priority == "" && from.Priority == api.PriorityLow {
 			request.Options.Priority = from.Priority
 		}
-		if request.ID.IsRequest() && !sameClaim(old, request) {
+		if request.ID.IsRequest() && !isFurtherRecord(request) && !sameClaim(old, request) {
 			put = append(put, request)
 		}
 	}
@@ -50,23 +48,15 @@ func fewer(a, b int) int {
 
 // resultWarning returns the warning for a pin request that has succeeded, or "".
 func (c *Decider) resultWarning(req *api.PinRequest, result *api.PinResult) string {
-	rest, kept, own := req.Options, c.keptCopiesWarning(req, result), &result.Pin.PinOptions
+	rest, kept, key := req.Options, c.keptCopiesWarning(req, result), req.Claim
 	if kept != "" {
 		rest.ReplicationFactorMin, rest.ReplicationFactorMax = 0, 0
 	}
 	if result.Claim != nil {
-		own = &result.Claim.Options
-	}
-	differs := func(have, asked []string) bool {
-		return len(asked) > 0 && (lacksAny(have, asked) || lacksAny(asked, have))
-	}
-	if (differs(own.Require, rest.Require) || lacksAny(own.Avoid, rest.Avoid)) && !rest.PinUpdate.Defined() && !reduction.Permitted(req.By, req.Force, own.Protect) {
-		kept += fmt.Sprintf(" %s keeps its require and avoid tags, because the new ones could leave fewer copies. "+
-			"That needs the scope unpin, and --force if the pin is protected.", req.Cid)
-		rest.Require, rest.Avoid = nil, nil
+		key = result.Claim.ID.Key
 	}
 	return strings.TrimSpace(kept + " " + pinWarning(&rest, result, func() string {
-		return whereListed(c.otherClaims(req.By.In(), api.ClaimID{Cid: req.Cid, Key: req.Claim}))
+		return whereListed(c.otherClaims(req.By.In(), api.ClaimID{Cid: req.Cid, Key: key}))
 	}))
 }
 
@@ -82,9 +72,12 @@ func whereListed(others []api.Claim) (text string) {
 		text += " 'cluster-ctl sync --list --name NAME' lists the versions of a sync."
 	}
 	if slices.ContainsFunc(others, func(other api.Claim) bool {
-		return other.ID.IsRequest() && other.Options.Metadata[managed.SyncNameKey] == ""
+		return other.ID.IsRequest() && other.Options.Metadata[managed.SyncNameKey] == "" && !isFurtherRecord(other)
 	}) {
 		text += " The Pinning Service API lists its requests."
+	}
+	if at := slices.IndexFunc(others, isFurtherRecord); at >= 0 {
+		text += fmt.Sprintf(" It was also uploaded as %+q; --name selects that record.", others[at].Options.Name)
 	}
 	return text
 }
@@ -102,8 +95,8 @@ func (c *Decider) keptCopiesWarning(req *api.PinRequest, result *api.PinResult) 
 		return ""
 	case update.Defined():
 		base, _, _ := c.updateBase(req.By.In(), update) // without it, there is no warning
-		wanted = base.PinOptions
-	case !req.Keep:
+		wanted = withoutInherited(base.PinOptions, base.Inherited, &wanted)
+	case !req.Keep && (req.Claim != "" || req.Reset.Apply(*own).ReplicationFactorMax == 0):
 		wanted.ReplicationFactorMin, wanted.ReplicationFactorMax = c.defaultFactors(wanted)
 	}
 	if result.Claim != nil {
@@ -141,7 +134,7 @@ func pinWarning(asked *api.PinOptions, result *api.PinResult, others func() stri
 	if len(kept) == 0 {
 		return shardWarning(asked, &result.Pin)
 	}
-	cause := "this request never makes an existing pin keep less; use 'cluster-ctl pin add' to replace its options"
+	cause := "this request never makes an existing pin keep less; use 'cluster-ctl pin add' to change its options"
 	switch {
 	case asked.PinUpdate.Defined():
 		cause = "pin-update takes them from the other pin; pin it again without pin-update"
@@ -149,37 +142,6 @@ func pinWarning(asked *api.PinOptions, result *api.PinResult, others func() stri
 		cause = "another pin request of this namespace needs more; they apply once it is deleted, as with 'cluster-ctl pin rm'." + others()
 	}
 	return fmt.Sprintf("%s keeps %s. The requested values are not in effect, because %s", result.Pin.Cid, strings.Join(kept, ", "), cause)
-}
-
-// supersededWarning tells a request that should leave unnamed options alone how it has changed the pin that its
-// namespace sees: that has the name and metadata of the newest claim, and the most replicas of any.
-func (c *Decider) supersededWarning(req *api.PinRequest, result *api.PinResult) string {
-	claim, now := result.Claim, &result.Pin
-	if claim == nil || !req.Keep && !claim.ID.IsRequest() {
-		return ""
-	}
-	earlier := claims.WithoutNames(c.otherClaims(claim.Namespace, claim.ID))
-	if len(earlier) == 0 {
-		return ""
-	}
-	before, _ := api.MergeClaims(earlier)
-	hidden := maps.Clone(filename.Without(before.Metadata))
-	maps.DeleteFunc(hidden, func(key, _ string) bool {
-		_, shown := now.Metadata[key]
-		return shown || strings.HasPrefix(key, managed.SyncNameKey) // the user did not set those
-	})
-	var changes []string
-	if before.Name != "" && now.Name == "" || len(hidden) > 0 {
-		changes = append(changes, "shows only the name and metadata of this request")
-	}
-	if claim.Inherited.Replication && (before.ReplicationFactorMin != now.ReplicationFactorMin || before.ReplicationFactorMax != now.ReplicationFactorMax) {
-		changes = append(changes, "has at least the default replication")
-	}
-	if len(changes) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("The pin of %s %s. Earlier requests keep their own options.%s",
-		req.Cid, strings.Join(changes, " and "), whereListed(earlier))
 }
 
 // stillPinned says why the CID of a request that was removed or replaced stays pinned in the caller's

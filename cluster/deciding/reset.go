@@ -1,39 +1,52 @@
 package deciding
 
 import (
-	"slices"
+	"cmp"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
-	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// resetWarning names the options of the caller's pin in set that cmd changes although req does not set them.
-func resetWarning(req *api.PinRequest, set *claims.Set, cmd *state.ClaimCommand) string {
-	if set.Pin.Revision == 0 || req.Revision != 0 || req.Claim != "" {
-		return ""
+// resetOptions returns the options of the caller's pin that a request starts from. A request that names nothing asks
+// for the entire DAG, as in Kubo, and can mean only the protection by its force.
+func resetOptions(req *api.PinRequest, current *api.Pin) (api.PinOptions, error) {
+	base := req.Reset.Apply(current.PinOptions)
+	named := req.Options
+	if named.Mode == api.ModeRecursive {
+		named.Mode = ""
 	}
-	next := cmd.Put[len(cmd.Put)-1]
-	old, exists := set.Find(next.Namespace, "")
-	before, after, asked := old.Options, next.Options, withCodedFactors(req.Options)
-	if !exists { // the namespace sees the merged options of its other claims
-		others := slices.DeleteFunc(slices.Clone(set.Of(next.Namespace)), func(other api.Claim) bool { return other.ID.IsName() })
-		if len(others) == 0 || req.Keep { // supersededWarning covers an add
-			return ""
-		}
-		before, old.Inherited = api.MergeClaims(others)
-		after, _ = api.MergeClaims(append(others, next))
+	if !req.Keep && req.Reset.IsZero() && named.Same(api.PinOptions{}) {
+		base.Mode, base.Protect = "", base.Protect && !req.Force
 	}
-	// Nobody chose the cluster's defaults, and an erasure code sets its own factors.
-	if old.Inherited.Replication && !reduction.FewerCopies(&after, &before) || next.Form.Code() != "" {
-		before.ReplicationFactorMin, before.ReplicationFactorMax = 0, 0
+	if len(req.Reset.Clear) > 0 && current.Protect && !base.Protect && !req.Options.Protect && !reduction.Permitted(req.By, req.Force, true) {
+		return base, api.Errorf(api.CodeProtected, "%s is protected; to clear that use 'cluster-ctl pin add --force --clear protect', "+
+			"or force=true in the REST API", req.Cid)
 	}
-	if old.Inherited.Require {
-		before.Require = nil
+	return base, nil
+}
+
+// amendOptions returns the options of an existing pin after a request, which changes only those that it names.
+// requested includes what an update inherits.
+func amendOptions(req *api.PinRequest, requested api.PinOptions, current *api.Pin) (api.PinOptions, error) {
+	base, err := resetOptions(req, current)
+	options := base.Amended(requested)
+	if req.Keep {
+		options = mergeOptions(requested, base)
 	}
-	if old.Inherited.Avoid {
-		before.Avoid = nil
+	options = mergeWithMFS(api.Pin{Cid: req.Cid, PinOptions: requested}, *current, options)
+	return options, cmp.Or(err, options.Validate()) // the merged options may exceed a limit
+}
+
+// withoutInherited returns options without those that are only the cluster's defaults.
+func withoutInherited(options api.PinOptions, from api.Inherited, named *api.PinOptions) api.PinOptions {
+	if from.Replication {
+		options.ReplicationFactorMin, options.ReplicationFactorMax = 0, 0
 	}
-	return reduction.ResetWarning(req.Cid, asked, before, after)
+	if from.Require {
+		options.Require = named.Require
+	}
+	if from.Avoid {
+		options.Avoid = named.Avoid
+	}
+	return options
 }

@@ -29,7 +29,7 @@ func namesOf(all []api.Claim) (names []string) {
 }
 
 // Ambiguous reports whether a namespace's claims on a CID have several names, and one is a version of a sync or a
-// follow. A client that has found the CID under one name unpins it by the CID alone, so that must remove none.
+// follow. A client that has found the CID under one name unpins it by the CID alone, so that is refused.
 func Ambiguous(own []api.Claim) bool {
 	if len(own) < 2 {
 		return false
@@ -53,10 +53,10 @@ func OnlyName(own []api.Claim, name string) string {
 	return ""
 }
 
-// AmbiguousWarning is the warning for an unpin that has removed nothing, because the claims are Ambiguous.
-func AmbiguousWarning(own []api.Claim) string {
-	return KeptWarning(own) + "; remove each name with 'cluster-ctl pin rm --name NAME' of release 0.5 or later, or all with 'cluster-ctl pin rm --force CID' " +
-		"(name=NAME or force=true in DELETE /pins/CID)"
+// AmbiguousError refuses an unpin of claims that are Ambiguous.
+func AmbiguousError(own []api.Claim) *api.Error {
+	return api.Errorf(api.CodeProtected, "%s, because the unpin does not say which name it means; remove one with 'cluster-ctl pin rm --name NAME', "+
+		"or all with 'cluster-ctl pin rm --force CID' (name=NAME or force=true in DELETE /pins/CID)", KeptWarning(own))
 }
 
 // KeptWarning says that the CID of some claims stays pinned, and under which names. There must be a claim.

@@ -17,6 +17,14 @@ var UnpinOverrides = param.List[api.UnpinRequest]{
 		"the token from a 428 response of the unpin guard, to confirm this unpin"),
 }
 
+// Reset holds the parameters that return stored options to their defaults.
+var Reset = param.List[api.Reset]{
+	param.Query("clear", param.Commas(route.Text, param.Text), func(r *api.Reset) *[]string { return &r.Clear },
+		"stored options that return to their defaults, such as `replication,metadata`; `meta-KEY` is one metadata entry"),
+	param.Query("replace-options", param.Bool, func(r *api.Reset) *bool { return &r.All },
+		"return all stored options that the request does not set to their defaults"),
+}
+
 // UnpinName restricts an unpin to one of the names of a CID.
 var UnpinName = param.List[string]{param.Query("name", param.Text, param.Whole,
 	"remove only the pins, requests and sync versions of the CID that have this name")}
