@@ -564,7 +564,7 @@ func TestAddedOverADirectPin(t *testing.T) {
 	for _, id := range holders {
 		w.others[id].set(c, api.StatusPinned)
 	}
-	request := pinRequest(c, api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 2})
+	request := pinRequest(c, api.PinOptions{Mode: api.ModeRecursive, ReplicationFactorMin: 1, ReplicationFactorMax: 2})
 	request.Allocations = []peer.ID{testPeer(3), testPeer(4)}
 	result, err := w.cluster.Pin(t.Context(), request)
 	if err != nil || !slices.Equal(result.Pin.Allocations, request.Allocations) {

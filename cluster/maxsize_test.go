@@ -72,7 +72,7 @@ func TestSizeOfPinnedAgain(t *testing.T) {
 			f := newFetchWorld(t, 3, 0, nil)
 			f.have(1, api.PinOptions{MaxSize: test.first}, 1) // it has 1000 bytes
 			request := pinRequest(testCid(1), api.PinOptions{MaxSize: test.again})
-			request.Keep = keep
+			request.Keep, request.Reset.All = keep, !keep
 			_, err := f.cluster.Pin(t.Context(), request)
 			want := test.replaced
 			if keep {
@@ -107,7 +107,9 @@ func TestUpdateAndImportKeepMaxSize(t *testing.T) {
 		f.have(1, test.there, 1) // it has 1000 bytes
 		f.have(2, test.there, 1)
 		f.have(3, api.PinOptions{MaxSize: test.other}, 1)
-		if _, err := f.cluster.Pin(t.Context(), pinRequest(testCid(1), api.PinOptions{PinUpdate: testCid(3)})); err != nil {
+		update := pinRequest(testCid(1), api.PinOptions{PinUpdate: testCid(3)})
+		update.Reset.All = true
+		if _, err := f.cluster.Pin(t.Context(), update); err != nil {
 			t.Errorf("%s: %v", test.name, err)
 		}
 		line := importOf(2, 1, 1)

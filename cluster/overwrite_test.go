@@ -153,11 +153,12 @@ func TestFewerCopiesNeedTheRight(t *testing.T) {
 		"add, protected":         {add, true, true, 3, "protected"},
 		"add with the right":     {add, true, false, 1, ""},
 		"add without factors":    {api.PinRequest{Keep: true}, false, true, 3, ""},
-		"default factors":        {api.PinRequest{}, false, false, 3, "scope unpin"},
+		"default factors":        {api.PinRequest{Reset: api.Reset{All: true}}, false, false, 3, "scope unpin"},
+		"no factors":             {api.PinRequest{}, false, false, 3, ""},
 		"update":                 {api.PinRequest{Options: api.PinOptions{PinUpdate: testCid(2)}}, false, false, 3, "scope unpin"},
 		"force without unpin":    {api.PinRequest{Options: factors(1, 1), Force: true}, false, true, 3, "scope unpin"},
-		"force":                  {api.PinRequest{Options: factors(1, 1), Force: true}, true, true, 1, `protect="true"`},
-		"defaults with no force": {api.PinRequest{}, true, true, 3, "protected"},
+		"force":                  {api.PinRequest{Options: factors(1, 1), Force: true}, true, true, 1, ""},
+		"defaults with no force": {api.PinRequest{Reset: api.Reset{Clear: []string{"replication"}}}, true, true, 3, "protected"},
 	} {
 		inBothNamespaces(t, name, func(t *testing.T, w *tenantWorld, ns string) {
 			options, ctx := factors(3, 3), w.withScopes(ns, api.ScopePin, api.ScopeAdd)
@@ -173,7 +174,7 @@ func TestFewerCopiesNeedTheRight(t *testing.T) {
 				w.pin(ns, 1, options)
 			}
 			if !test.req.Keep {
-				warnings = append(warnings, w.bulkLine(ctx, api.BulkLine{Cid: testCid(1), Options: test.req.Options, Force: test.req.Force}).Warning)
+				warnings = append(warnings, w.bulkLine(ctx, api.BulkLine{Cid: testCid(1), Options: test.req.Options, Reset: test.req.Reset, Force: test.req.Force}).Warning)
 			}
 			for _, warning := range warnings {
 				if !strings.Contains(warning, test.warning) || (warning == "") != (test.warning == "") {
@@ -182,7 +183,7 @@ func TestFewerCopiesNeedTheRight(t *testing.T) {
 			}
 			pin := w.get(testCid(1))
 			if pin.ReplicationFactorMin != test.copies || pin.ReplicationFactorMax != test.copies || len(pin.Allocations) != test.copies ||
-				pin.Inherited.Replication || result.Pin.Protect != (test.protect && test.copies == 3) {
+				pin.Inherited.Replication || result.Pin.Protect != test.protect {
 				t.Errorf("the pin is %+v", pin)
 			}
 		})

@@ -94,11 +94,11 @@ func TestForcedPinRemovesProtection(t *testing.T) {
 		}
 	}
 	again := pinRequest(testCid(0), api.PinOptions{ExpireAt: soon})
-	again.Force = true
+	again.Force, again.Reset.Clear = true, []string{"protect"}
 	if _, err := w.cluster.Pin(t.Context(), again); err != nil {
 		t.Error(err)
 	}
-	if err := bulkAll(t, w.cluster, []api.BulkLine{{Line: 1, Cid: testCid(1), Force: true, Options: again.Options}})[0].Err; err != nil {
+	if err := bulkAll(t, w.cluster, []api.BulkLine{{Line: 1, Cid: testCid(1), Force: true, Options: again.Options, Reset: again.Reset}})[0].Err; err != nil {
 		t.Error(err)
 	}
 	for i := range 2 {

@@ -83,8 +83,8 @@ func TestPermanentPinStays(t *testing.T) {
 	if got := pin(1, api.PinOptions{PinUpdate: testCid(2)}, false); !got.ExpireAt.IsZero() || got.Name != "for a while" {
 		t.Errorf("after an update that replaces the pin: %q until %s", got.Name, got.ExpireAt)
 	}
-	if got := pin(1, api.PinOptions{ExpireAt: soon}, false); got.ExpireAt.IsZero() || got.Name != "" {
-		t.Errorf("it was not replaced: %q until %s", got.Name, got.ExpireAt)
+	if got := pin(1, api.PinOptions{ExpireAt: soon}, false); got.ExpireAt.IsZero() || got.Name != "for a while" {
+		t.Errorf("it was not changed: %q until %s", got.Name, got.ExpireAt)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 
 // precious returns options that no default has.
 func precious() api.PinOptions {
-	return api.PinOptions{ReplicationFactorMin: 3, ReplicationFactorMax: 3, Name: "precious", Mode: "recursive-2", Protect: true,
+	return api.PinOptions{ReplicationFactorMin: 3, ReplicationFactorMax: 3, Name: "precious", Mode: api.ModeDirect, Protect: true,
 		Metadata: map[string]string{"owner": "ann", "year": "2026"}, Avoid: []string{"zone=attic"}, SpreadBy: []string{"rack"},
 		Priority: api.PriorityHigh, MaxSize: 1 << 20}
 }

@@ -19,10 +19,10 @@ func TestWarningsNameOnlyWhatTheUserHasUsed(t *testing.T) {
 		first, second api.PinRequest
 		want          string
 	}{
-		"add after sync":             {version, add, sync},
+		"add after sync":             {version, add, ""},
 		"add under the same name":    {version, api.PinRequest{Keep: true, Options: api.PinOptions{Name: "site"}}, ""},
 		"fewer copies after sync":    {version, fewer, sync},
-		"add after request":          {request, add, service},
+		"add after request":          {request, add, ""},
 		"fewer copies after request": {request, fewer, service},
 	} {
 		inBothNamespaces(t, name, func(t *testing.T, w *tenantWorld, ns string) {

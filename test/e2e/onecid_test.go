@@ -14,7 +14,6 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/testing/model"
 )
 
 // oneCID sends requests about one CID to all APIs of a peer.
@@ -70,7 +69,7 @@ func (o *oneCID) send(line string) apiAnswer {
 	_ = json.Unmarshal(data, &fields) // other bodies have neither
 	o.requestID = cmp.Or(fields.RequestID, o.requestID)
 	warnings := fields.Warning + strings.Join(response.Header.Values("X-Cluster-Warning"), "")
-	return apiAnswer{response.StatusCode, string(data), model.Excuses(warnings)}
+	return apiAnswer{response.StatusCode, string(data), warnings != ""}
 }
 
 const (

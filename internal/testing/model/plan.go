@@ -164,6 +164,7 @@ type Step struct {
 	Direct   bool          `json:",omitempty"`
 	Protect  bool          `json:",omitempty"`
 	Force    bool          `json:",omitempty"`
+	Amend    bool          `json:",omitempty"` // a pin keeps the options that it does not name, instead of replacing all
 	Outside  bool          `json:",omitempty"` // a node outside the cluster offers the item
 	For      time.Duration `json:",omitempty"` // until the expiry, of a trash or an outage, or to wait
 

@@ -149,12 +149,14 @@ type request struct {
 	want claim
 	// merges says that the write changes only the options that it names, and never shortens a life.
 	merges, namesCopies bool
-	mayUnpin, force     bool
-	stores              int  // complete copies that the cluster reported; 0 for a pin by CID
-	peers               int  // that are running
-	warned              bool // the answer says that something is not in effect
-	offered             bool // a node outside the cluster has the item
-	calm                bool // no fault or loss keeps the cluster from placing it as it likes
+	// amends says that it changes only the options that it names, and its expiry. bare says that it names none.
+	amends, bare    bool
+	mayUnpin, force bool
+	stores          int  // complete copies that the cluster reported; 0 for a pin by CID
+	peers           int  // that are running
+	warned          bool // the answer says that something is not in effect
+	offered         bool // a node outside the cluster has the item
+	calm            bool // no fault or loss keeps the cluster from placing it as it likes
 }
 
 // write records a request. Whatever the cluster answered, a promise shrinks only if the caller had the right.
@@ -170,7 +172,7 @@ func (m *promises) write(r request, now time.Time) {
 	switch {
 	case r.stores > 0:
 		c.source, c.spare = complete, min(r.stores-1, c.survives)
-	case old.source == outside && !r.offered && !r.merges: // the claim no longer names the origin
+	case old.source == outside && !r.offered && !r.merges && !r.amends: // the claim no longer names the origin
 	case old.stored() && old.source >= c.source && (c.direct || !old.direct):
 		c.source, c.spare = old.source, min(old.spare, c.survives)
 	}
@@ -205,15 +207,19 @@ func (m *promises) write(r request, now time.Time) {
 func rewritten(old claim, r request, mayKeepLess bool) claim {
 	c := r.want
 	c.mayProtect = old.mayProtect || old.protected && old.doubt
+	keeps := r.merges || r.amends
 	switch {
-	case r.merges && !r.namesCopies && old.doubt:
+	case keeps && !r.namesCopies && old.doubt:
 		c.copies, c.needs = min(c.copies, old.copies), old.needs
-	case r.merges && !r.namesCopies:
+	case keeps && !r.namesCopies:
 		c.copies, c.minimum, c.needs = old.copies, old.minimum, old.needs
 	case !mayKeepLess && !old.doubt:
 		c.copies, c.minimum, c.needs = max(c.copies, old.copies), max(c.minimum, old.minimum), max(c.needs, old.needs)
-	case !mayKeepLess, r.merges && c.minimum == 0:
+	case !mayKeepLess, keeps && c.minimum == 0:
 		c.needs = max(c.needs, old.needs)
+	}
+	if r.amends && !(r.bare && r.force) && !old.doubt {
+		c.protected = c.protected || old.protected
 	}
 	if r.merges || !mayKeepLess {
 		c.loose, c.deepened = c.direct, c.direct && old.deepened

@@ -154,7 +154,7 @@ func (r *run) drawCalls(s Step) (calls []*call) {
 
 func (r *run) unpinCall(s Step) *call {
 	to, root := r.rest(s), r.pool[s.Item].cid()
-	return &call{Step: s, apply: func() { r.unpinAll(s) }, send: func(ctx context.Context) error {
+	return &call{Step: s, apply: func() { r.unpinClaims(s) }, send: func(ctx context.Context) error {
 		return ignore(to.UnpinPath(ctx, root.String(), client.UnpinOptions{Force: s.Force}))
 	}}
 }
@@ -166,7 +166,7 @@ func (r *run) pinCall(s Step) *call {
 	var result api.PinResult
 	return &call{Step: s, apply: func() { r.record(req) }, check: func() { req.warned = r.warns(result.Warning) },
 		send: func(ctx context.Context) (err error) {
-			result, err = to.PinPath(ctx, root.String(), options, s.Force)
+			result, err = to.Repin(ctx, root.String(), options, api.Reset{All: !s.Amend}, s.Force)
 			return err
 		}}
 }

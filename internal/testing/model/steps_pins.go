@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -39,6 +37,7 @@ func drawPin(g generator, s *Step) {
 	g.options(s)
 	g.origin(s)
 	s.Direct = g.has(lifetimes) && s.Form == "" && g.chance(25)
+	s.Amend = g.chance(70)
 }
 
 func drawUnpin(g generator, s *Step) {
@@ -61,6 +60,8 @@ func (r *run) prepare(s Step) (api.PinOptions, request) {
 		mayUnpin: s.By != uploader, force: s.Force, offered: s.Outside, calm: !r.shaken && len(r.dead)+len(r.draining)+r.losses == 0}
 	o := api.PinOptions{Mode: api.ModeRecursive, ReplicationFactorMin: s.Min, ReplicationFactorMax: s.Max, Protect: s.Protect,
 		ExpireAt: req.want.until, Shard: s.Form == "shards", Erasure: s.code()}
+	req.amends = s.Amend
+	req.bare = s.Max == 0 && s.Form == "" && s.For == 0 && !s.Protect && !s.Direct && !s.Outside && !s.Everywhere
 	if s.Direct {
 		o.Mode = api.ModeDirect
 	}
@@ -110,25 +111,17 @@ func (r *run) writeClaim(req *request, do func(context.Context) error) bool {
 	return accepted
 }
 
-var resetWarning = regexp.MustCompile(`Pinning \S+ again reset .*? in cluster-ctl\)\.`)
-
-// Excuses reports whether warnings may explain why a pin differs from its request. The one about reset options does
-// not, because it concerns only those that the request did not set.
-func Excuses(warnings string) bool {
-	return strings.TrimSpace(resetWarning.ReplaceAllString(warnings, "")) != ""
-}
-
 func (r *run) warns(warning string) bool {
 	if warning != "" {
 		r.notef("  warning: %s", warning)
 	}
-	return Excuses(warning)
+	return warning != ""
 }
 
 func (r *run) pin(s Step) {
 	options, req := r.prepare(s)
 	r.writeClaim(&req, func(ctx context.Context) error {
-		result, err := r.rest(s).PinPath(ctx, r.pool[s.Item].cid().String(), options, s.Force)
+		result, err := r.rest(s).Repin(ctx, r.pool[s.Item].cid().String(), options, api.Reset{All: !s.Amend}, s.Force)
 		req.warned = err != nil || r.warns(result.Warning)
 		return err
 	})
@@ -137,36 +130,7 @@ func (r *run) pin(s Step) {
 func (r *run) unpinItem(s Step) {
 	r.write(func(ctx context.Context) error {
 		return ignore(r.rest(s).UnpinPath(ctx, r.pool[s.Item].cid().String(), client.UnpinOptions{Force: s.Force}))
-	}, func() { r.unpinAll(s) })
-}
-
-// unpinAll is the effect of an unpin of a CID, which leaves a CID with several names unless it is forced.
-func (r *run) unpinAll(s Step) {
-	if s.Force {
-		r.unpinClaims(s)
-	} else {
-		r.unpinUnlessNamed(s)
-	}
-}
-
-// unpinUnlessNamed is unpinClaims, unless the item has several names. Only syncs and follows give it one.
-func (r *run) unpinUnlessNamed(s Step) {
-	certain, possible := 0, 0
-	for _, id := range r.ids(pinsOf(s.Namespace, s.Item)) {
-		if id.is(bySync) || id.is(byFollow) || id.is(byKeeping) {
-			possible++
-		}
-		if (id.is(bySync) || id.is(byFollow)) && !r.claims[id].doubt {
-			certain++
-		}
-	}
-	switch {
-	case certain > 1:
-	case possible > 1:
-		r.maybe(func() { r.unpinClaims(s) })
-	default:
-		r.unpinClaims(s)
-	}
+	}, func() { r.unpinClaims(s) })
 }
 
 // unpinClaims removes the claims that the caller of an unpin may remove.
@@ -212,7 +176,7 @@ func (r *run) convertItem(s Step) {
 // bulk pins one item and unpins another in one request.
 func (r *run) bulk(s Step) {
 	options, req := r.prepare(s)
-	lines := []api.BulkLine{{Line: 1, Cid: r.pool[s.Item].cid(), Options: options, Force: s.Force},
+	lines := []api.BulkLine{{Line: 1, Cid: r.pool[s.Item].cid(), Options: options, Reset: api.Reset{All: !s.Amend}, Force: s.Force},
 		{Line: 2, Cid: r.pool[s.Old].cid(), Unpin: true, Force: s.Force}}
 	refused := map[int]bool{}
 	unsure, err := r.send(func(ctx context.Context) error {
@@ -232,7 +196,7 @@ func (r *run) bulk(s Step) {
 	old := s
 	old.Item = s.Old
 	r.expire(r.now())
-	for i, apply := range []func(){func() { r.record(req) }, func() { r.unpinUnlessNamed(old) }} {
+	for i, apply := range []func(){func() { r.record(req) }, func() { r.unpinClaims(old) }} {
 		switch {
 		case unsure: // the lines may have been applied in another order
 			r.maybe(apply)
@@ -285,7 +249,7 @@ func (r *run) once(do func(context.Context) error, apply func()) {
 func (r *run) proxyUnpin(s Step) {
 	r.once(func(ctx context.Context) error {
 		return ignore(r.ipfs(ctx, r.endpoint(), s, "pin/rm", url.Values{"arg": {r.pool[s.Item].cid().String()}}, nil))
-	}, func() { r.unpinAll(s) })
+	}, func() { r.unpinClaims(s) })
 }
 
 func mayUpdate(r *run, s Step) bool {

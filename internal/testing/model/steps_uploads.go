@@ -25,6 +25,7 @@ func uploadKinds() []kind {
 			possible: func(r *run, s Step) bool { return isFile(r, s) && isAllowed(r, s) }, perform: (*run).proxyAdd},
 		{name: "ipfs dag import", feature: apis, weight: 1, routes: []string{"proxy POST /api/v0/dag/import"},
 			possible: isAllowed, perform: (*run).proxyImport},
+		twoRecordsKind(),
 	}
 }
 
