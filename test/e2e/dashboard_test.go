@@ -191,7 +191,7 @@ func (d dashboardTest) writeFiles(files map[string]string) string {
 func (d dashboardTest) uploadFiles() {
 	const page = "<script>alert(document.cookie)</script>"
 	dir := d.writeFiles(map[string]string{"site/index.html": page, "site/img/a+b 100%.txt": "a", "site/img.txt": "b", "site/" + markupName: "c",
-		"video.bin": strings.Repeat("0123456789", 300_000), "broken.car": "not a CAR"})
+		"site/.env": "secret", "site/img/.git/config": "secret", "video.bin": strings.Repeat("0123456789", 300_000), "broken.car": "not a CAR"})
 	d.check(nil, os.Mkdir(filepath.Join(dir, "site", "empty"), 0o755))
 	site, video := filepath.Join(dir, "site"), filepath.Join(dir, "video.bin")
 	d.open("/ui/upload", 200)

@@ -97,7 +97,7 @@ func (v *request) addFiles(data *uploadData) error {
 			continue
 		}
 		data.Added = append(data.Added, uploadedPin{pinRow{Cid: root.Cid, Name: filename.Title(params.PinOptions), Namespace: namespace,
-			pinSummary: pinSummary{Bytes: cmp.Or(root.Size, root.Bytes)}}, sentence(root.Warning)})
+			pinSummary: pinSummary{Bytes: cmp.Or(root.Size, root.Bytes)}}, strings.TrimSpace(sentence(root.Warning) + " " + in.dotFiles.warning())})
 	}
 	return nil
 }
@@ -122,6 +122,7 @@ type uploadReader struct {
 	begun      bool            // a file has been read
 	file       *multipart.Part // the next file; nil at the end
 	path       string          // of file, relative to what the user chose
+	dotFiles   dotFilter       // of the current pin
 }
 
 // advance reads up to the next file.
@@ -189,7 +190,7 @@ func (u *uploadReader) addParams() (params api.AddParams, err error) {
 	}
 	params.Name = cmp.Or(params.Name, u.root())
 	if u.fields.Has("car") && u.path == u.root() && u.file.FormName() != directoryField && strings.HasSuffix(strings.ToLower(u.path), ".car") {
-		params.Format, params.Partial = "car", true
+		params.Format, params.Partial = "car", u.fields.Has("partial")
 	}
 	return params, nil
 }
@@ -217,16 +218,14 @@ func (u *uploadReader) add(ctx context.Context, c *client.Client, params api.Add
 
 // send copies the files of one pin to body, in the format of POST /add.
 func (u *uploadReader) send(body *multipart.Writer, all bool) error {
-	for root := u.root(); ; {
-		header := textproto.MIMEHeader{"Content-Type": {"application/octet-stream"},
-			"Content-Disposition": {fmt.Sprintf(`form-data; name="file"; filename="%s"`, url.QueryEscape(u.path))}}
-		if u.file.FormName() == directoryField {
-			header.Set("Content-Type", "application/x-directory")
-		}
+	u.dotFiles = dotFilter{included: strings.Split(u.fields.Get("dot-files"), ",")}
+	for root, last := u.root(), ""; ; {
 		single := u.path == root
-		part, err := body.CreatePart(header)
-		if err == nil {
-			_, err = io.Copy(part, u.file)
+		var err error
+		if dir, leftOut := u.dotFiles.leavesOut(u.path); !leftOut {
+			last, err = u.path, sendPart(body, u.path, u.file.FormName() == directoryField, u.file)
+		} else if !strings.HasPrefix(last+"/", dir+"/") { // the directory may have no other entry
+			last, err = dir, sendPart(body, dir, true, strings.NewReader(""))
 		}
 		if errors.Is(err, io.ErrUnexpectedEOF) {
 			err = api.Errorf(api.CodeInvalid, "the upload of %q is incomplete; try again", clip(u.path))
@@ -241,4 +240,17 @@ func (u *uploadReader) send(body *multipart.Writer, all bool) error {
 			return body.Close()
 		}
 	}
+}
+
+func sendPart(body *multipart.Writer, path string, isDir bool, content io.Reader) error {
+	header := textproto.MIMEHeader{"Content-Type": {"application/octet-stream"},
+		"Content-Disposition": {fmt.Sprintf(`form-data; name="file"; filename="%s"`, url.QueryEscape(path))}}
+	if isDir {
+		header.Set("Content-Type", "application/x-directory")
+	}
+	part, err := body.CreatePart(header)
+	if err == nil {
+		_, err = io.Copy(part, content)
+	}
+	return err
 }

@@ -68,6 +68,10 @@ func TestUpload(t *testing.T) {
 		{[]string{"name=n", "file@a.car"}, 200, []string{"unixfs n: a.car"}},
 		{[]string{"file@%22a+b%22 100%"}, 200, []string{`unixfs "a+b" 100%: "a+b" 100%`}},
 		{[]string{"escaped=true", "file@d%2F%2522+", "directory@d%2Fempty"}, 200, []string{"unixfs d: d/%22+ d/empty/"}},
+		{[]string{"file@d/.env", "file@d/.git/config", "file@d/a", "file@d/e/.hidden", "file@.named"}, 200, []string{"unixfs d: d/ d/a d/e/", "unixfs .named: .named"}},
+		{[]string{"wrap=on", "file@d/.env", "file@d/.well-known/a", "file@d/a"}, 200, []string{"unixfs true: d/ d/a"}},
+		{[]string{"dot-files=.well-known, .nojekyll", "file@d/.env", "file@d/.nojekyll", "file@d/.well-known/a", "file@d/.well-known/.b"}, 200,
+			[]string{"unixfs d: d/ d/.nojekyll d/.well-known/a"}},
 		{[]string{"file@"}, 400, nil},
 		{[]string{"expire-in=soon", "file@a"}, 400, nil},
 		{[]string{"file@a", "namespace=acme"}, 400, nil},
@@ -129,9 +133,23 @@ func TestPartOfACARIsNotShownAsAdded(t *testing.T) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			respondAll(out)(w, r)
 		}
-		p := f.send("POST", "/ui/upload", bytes.NewReader(uploadForm("car=on", "file@a.car")), "Content-Type", formType)
+		p := f.send("POST", "/ui/upload", bytes.NewReader(uploadForm("car=on", "partial=on", "file@a.car")), "Content-Type", formType)
 		if page := p.Body.String(); p.Code != http.StatusOK || !strings.Contains(page, out.Warning) || strings.Contains(page, ">added<") {
 			t.Errorf("status %d: %s", p.Code, page)
 		}
+	}
+}
+
+func TestCARMustBeCompleteUnlessItIsCalledAPart(t *testing.T) {
+	for field, want := range map[string]string{"name=n": "", "partial=on": "true"} {
+		f := newFixture(t)
+		f.routes["POST /add"] = func(w http.ResponseWriter, r *http.Request) {
+			if got := r.URL.Query().Get("partial"); got != want {
+				t.Errorf("%s: partial=%s", field, got)
+			}
+			_, _ = io.Copy(io.Discard, r.Body)
+			respondAll(api.AddedOutput{Cid: testCid(1)})(w, r)
+		}
+		f.send("POST", "/ui/upload", bytes.NewReader(uploadForm("car=on", field, "file@a.car")), "Content-Type", formType)
 	}
 }

@@ -21,6 +21,19 @@
     }
   }
 
+  // withoutDotFiles replaces each dot file that is not included by its bare name, which the server reports as left out.
+  function withoutDotFiles(items, included) {
+    const byPath = new Map();
+    for (const item of items) {
+      const names = item.path.split('/');
+      const at = names.findIndex((name, i) => i > 0 && name.startsWith('.') && !included.includes(name));
+      const path = names.slice(0, at + 1).join('/');
+      if (at < 0) byPath.set(item, item); // two chosen files can have one name
+      else byPath.set(path, {path});
+    }
+    return [...byPath.values()];
+  }
+
   function size(bytes) {
     const power = Math.min(4, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
     return `${(bytes / 1024 ** power).toFixed(power > 0 ? 1 : 0)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`;
@@ -70,8 +83,8 @@
     body.delete('file');
     body.append('escaped', 'true');
     // The entries of a directory must be adjacent, which they are if their paths are sorted.
-    items.sort((a, b) => a.path < b.path ? -1 : 1);
-    for (const {path, file} of items) body.append(file ? 'file' : 'directory', file ?? new Blob(), encodeURIComponent(path.toWellFormed()));
+    const sent = withoutDotFiles(items, body.get('dot-files').split(',').map(name => name.trim())).sort((a, b) => a.path < b.path ? -1 : 1);
+    for (const {path, file} of sent) body.append(file ? 'file' : 'directory', file ?? new Blob(), encodeURIComponent(path.toWellFormed()));
 
     const row = addRow(name);
     const button = row.querySelector('button');
