@@ -36,7 +36,7 @@ func (s *Service) target(ctx context.Context, text string) (target api.DenyTarge
 	}
 	for i, spelling := range reported.Spellings(text) {
 		if target, err = s.spelledTarget(ctx, spelling); err == nil && i > 0 && target.Warning == "" {
-			target.Warning = "no file has the address as it was given, so it is read without its final punctuation or invisible characters"
+			target.Warning = "no file has the address as it was given, so it is read without its final spaces, punctuation or invisible characters"
 		}
 		if !errors.Is(err, content.ErrNoEntry) {
 			break

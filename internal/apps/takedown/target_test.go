@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
 )
 
 // The roots of sites that siteContent cannot read.
@@ -80,11 +81,12 @@ func TestSiteCannotPassOffAPageAsOtherContent(t *testing.T) {
 	})
 }
 
-// namedContent has only the files "a", "b" and "b.".
+// namedContent has only the files "a", and "b" with several endings.
 type namedContent struct{ Content }
 
 func (namedContent) Trace(_ context.Context, path api.Path) ([]api.Cid, error) {
-	id, found := map[string]api.Cid{cidOf(0).String(): cidOf(0), "a": cidOf(1), "b": cidOf(2), "b.": cidOf(3)}[path.Base()]
+	id, found := map[string]api.Cid{cidOf(0).String(): cidOf(0), "a": cidOf(1), "b": cidOf(2), "b.": cidOf(3),
+		"b ": cidOf(4), "b\u00a0": cidOf(5), "b\t": cidOf(6)}[path.Base()]
 	if !found {
 		return nil, api.Errorf(api.CodeNotFound, "%w", content.ErrNoEntry)
 	}
@@ -107,6 +109,19 @@ func TestMissingFileIsNotReadAsItsDirectory(t *testing.T) {
 	for _, below := range []string{"/!", "/#draft", "/a/#draft", "/a/?"} {
 		if got, err := s.target(t.Context(), "/ipfs/"+cidOf(0).String()+below); api.CodeOf(err) != api.CodeNotFound {
 			t.Errorf("%s: %s, %v", below, got.Path, err)
+		}
+	}
+}
+
+func TestFinalSpaceCountsIfTheFileExists(t *testing.T) {
+	s := New(Deps{Pinset: sitePins{}, Content: namedContent{}, Resolve: resolveSite, Gateways: func() []string { return nil }})
+	for _, root := range []string{cidOf(0).String(), " /ipfs/" + cidOf(0).String(), "ipfs://" + cidOf(0).String(), "site.example"} {
+		for below, want := range map[string]api.Cid{"/b ": cidOf(4), "/b\u00a0": cidOf(5), "/b\t": cidOf(6), "/b \r\n": cidOf(4), "/b\r\n": cidOf(2), "/a ": cidOf(1)} {
+			for _, text := range []string{root + below, reported.Spellings(root + below)[0]} { // the second is what cluster-ctl sends
+				if got, err := s.target(t.Context(), text); got.Cid != want || err != nil {
+					t.Errorf("%q: %q, %v", text, got.Path, err)
+				}
+			}
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // maxBytes is the size limit of an address.
@@ -60,9 +61,22 @@ func Parse(text string) (Address, error) {
 	return address, nil
 }
 
-// Spellings returns at least one text for Parse. A later one lacks final punctuation or invisible characters, and
-// is meant only if the files that the earlier ones name do not exist.
-func Spellings(text string) []string { return variants(text, true) }
+// Spellings returns at least one text for Parse. A later one lacks final spaces, punctuation or invisible characters,
+// and is meant only if the files that the earlier ones name do not exist.
+func Spellings(text string) []string {
+	all := variants(text, true)
+	line := strings.TrimRight(text, "\r\n")
+	trimmed := syntax.Trim(line)
+	spaces := line[strings.Index(line, trimmed)+len(trimmed):]
+	if spaces == "" || len(text) > maxBytes || !strings.HasSuffix(trimmed, all[0]) {
+		return all
+	}
+	bare, _ := parse(all[0], true)
+	if spaced, err := parse(all[0]+spaces, true); err == nil && pathDepth(string(bare.Path)) > 1 && spaced != bare {
+		return slices.Insert(all, 0, all[0]+spaces) // they can be the end of a file's name
+	}
+	return all
+}
 
 // variants implements Spellings. It omits those that are invalid, or whose extra characters alter more than a file's name.
 func variants(text string, sites bool) []string {
@@ -122,7 +136,7 @@ func parse(typed string, sites bool) (address Address, err error) {
 		return Address{Path: api.Path("/ipfs/" + id.String())}, nil
 	}
 	text, scheme := refang(typed), ""
-	if hasSeveral(text) {
+	if hasSeveral(strings.TrimRight(text, "\t")) {
 		return address, errors.New("it has several lines or addresses")
 	}
 	if match := schemePrefix.FindStringSubmatch(text); match != nil {
