@@ -28,7 +28,7 @@ func (p *testPeer) createURL(query string, headers ...string) (created api.Uploa
 
 // post sends a body without credentials.
 func (p *testPeer) post(path string, body io.Reader, contentType string) result {
-	return p.do("POST", path, body, "As", "", "Content-Type", contentType)
+	return p.do("POST", path, body, "As", "", "Tus-Resumable", "", "Content-Type", contentType)
 }
 
 // browserForm returns a form with a text field and files of the given size.
@@ -65,6 +65,21 @@ func TestURLAddsWithItsOwnOptions(t *testing.T) {
 	}
 	if a.by != (api.Caller{Namespace: "acme", Token: link.ID, Scopes: api.NewScopes(api.ScopeAdd)}) {
 		t.Errorf("added by %+v", a.by)
+	}
+}
+
+func TestURLRefusesWhatIsNotAWholeFile(t *testing.T) {
+	w := newWorld()
+	p := w.peer(t)
+	link := p.createURL("")
+	p.do("POST", link.Path, nil, "As", "", "Upload-Length", "10").want(t, 400, api.CodeInvalid)
+	p.do("POST", link.Path, bytes.NewReader(noise(5)), "As", "", "Upload-Length", "10", "Content-Type", "application/offset+octet-stream").want(t, 400, api.CodeInvalid)
+	p.do("POST", link.Path, bytes.NewReader(noise(5)), "As", "", "Tus-Resumable", "", "Content-Range", "bytes 0-4/10").want(t, 400, api.CodeInvalid)
+	p.post(link.Path, nil, "").want(t, 400, api.CodeInvalid)
+	p.post(link.Path+"?filename=empty", nil, "").want(t, 200, "")
+	p.do("POST", p.createURL("").Path, bytes.NewReader(noise(5)), "As", "", "Tus-Resumable", "", "Content-Range", "bytes 0-4/5").want(t, 200, "")
+	if len(w.added) != 2 {
+		t.Errorf("added %+v", w.added)
 	}
 }
 

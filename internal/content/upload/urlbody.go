@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"fmt"
 	"io"
 	"math"
 	"mime"
@@ -29,6 +30,9 @@ type urlBody struct {
 func newURLBody(r *http.Request, filename string, limit uint64, wrap bool) (urlBody, error) {
 	media, options, _ := mime.ParseMediaType(r.Header.Get("Content-Type")) // any other body is a file
 	isForm := media == "multipart/form-data"
+	if err := checkWhole(r, filename); err != nil {
+		return urlBody{}, err
+	}
 	var overhead uint64
 	switch {
 	case isForm && options["boundary"] == "":
@@ -58,6 +62,20 @@ func newURLBody(r *http.Request, filename string, limit uint64, wrap bool) (urlB
 		content: limitedReader{left: limit, err: tooLarge}}
 	body.next = files.next
 	return body, nil
+}
+
+// checkWhole refuses a request whose body is not the entire upload, which would be pinned in its place.
+func checkWhole(r *http.Request, filename string) error {
+	part := r.Header.Get("Content-Range")
+	switch {
+	case r.Header.Get("Tus-Resumable") != "" || r.Header.Get("Upload-Length") != "" || r.Header.Get("Upload-Complete") == "?0":
+		return api.Errorf(api.CodeInvalid, "an upload URL takes no resumable upload; send it the entire file in one request, or use /uploads with a token")
+	case part != "" && part != fmt.Sprintf("bytes 0-%d/%d", r.ContentLength-1, r.ContentLength):
+		return api.Errorf(api.CodeInvalid, "an upload URL takes no Content-Range; send it the entire file in one request")
+	case r.ContentLength == 0 && filename == "":
+		return api.Errorf(api.CodeInvalid, "the request has no body; send the file as the body or in a form, or name an empty file with the parameter filename")
+	}
+	return nil
 }
 
 // formFiles yields the files of a form and skips its other fields.
