@@ -12,9 +12,13 @@ func TestEveryCommandNamesWhatItIgnores(t *testing.T) { clitest.IgnoredInput(t, 
 func TestRepeatedFlags(t *testing.T) {
 	dir := t.TempDir()
 	mustRun(t, "init", "--dir", dir)
-	out := mustRun(t, "config", "show", "--dir", t.TempDir(), "--dir", dir, "--set", "peername=a", "--set", "peername=b")
-	if !strings.Contains(out, "warning: --dir is given several times") || !strings.Contains(out, `warning: --set sets "peername" several times`) {
-		t.Errorf("%.300s", out)
+	for want, flags := range map[string][]string{
+		"--dir is given several times":        {"--dir", t.TempDir()},
+		`--set sets "peername" several times`: {"--set", "peername=a", "--set", "peername=b"},
+	} {
+		if _, err := runWith(t, append([]string{"config", "show", "--dir", dir}, flags...)...); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", flags, err)
+		}
 	}
 }
 

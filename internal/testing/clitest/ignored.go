@@ -11,7 +11,7 @@ import (
 )
 
 // IgnoredInput gives every command of a program each of its flags twice, and one argument too many, and checks that
-// nothing is lost without a warning. It replaces the commands' actions.
+// nothing is lost without a warning or an error. It replaces the commands' actions.
 func IgnoredInput(t *testing.T, newApp func() *cli.App) {
 	p, app := &program{t: t, newApp: newApp}, newApp()
 	p.checkCommands(nil, app.Commands)
@@ -64,7 +64,7 @@ func twice(flag cli.Flag) (first, second string) {
 	return prefix + values[0], prefix + values[1]
 }
 
-// check runs a command line. Its warning must contain want, or be empty like want.
+// check runs a command line. Its warning or error must contain want, or be empty like want.
 func (p *program) check(words []string, want string) {
 	p.t.Helper()
 	app := p.newApp()
@@ -72,7 +72,12 @@ func (p *program) check(words []string, want string) {
 	cliutil.Walk(app.Commands, func(c *cli.Command) { c.Action = func(*cli.Context) error { return nil } })
 	got, args := "", append([]string{app.Name}, words...)
 	cliutil.Ignored{Warn: func(text string) { got += text }}.Watch(app, args)
-	if err := app.RunContext(p.t.Context(), cliutil.ReorderArgs(app, args)); err != nil || !strings.Contains(got, want) || want == "" && got != "" {
-		p.t.Errorf("%s: error %v, warning %q, want %q", words, err, got, want)
+	if err := app.RunContext(p.t.Context(), cliutil.ReorderArgs(app, args)); err != nil && strings.Contains(err.Error(), "several times") {
+		got += err.Error()
+	} else if err != nil {
+		p.t.Errorf("%s: %v", words, err)
+	}
+	if !strings.Contains(got, want) || want == "" && got != "" {
+		p.t.Errorf("%s: got %q, want %q", words, got, want)
 	}
 }

@@ -1,6 +1,7 @@
 package cliutil
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -18,8 +19,8 @@ type Ignored struct {
 	UsesAll func(flag string) bool
 }
 
-// Watch makes every command of app warn of the flags in args that lose a value, and of arguments that it has
-// accepted although its ArgsUsage has no place for them. Call it after all commands are added.
+// Watch makes every command of app refuse or warn of the flags in args that lose a value, and warn of arguments that it
+// has accepted although its ArgsUsage has no place for them. Call it after all commands are added.
 func (i Ignored) Watch(app *cli.App, args []string) {
 	Walk(app.Commands, func(command *cli.Command) {
 		action := command.Action
@@ -28,8 +29,9 @@ func (i Ignored) Watch(app *cli.App, args []string) {
 		}
 		command.Action = func(c *cli.Context) error {
 			line := splitArgs(app, args)
-			i.warnOfRepeats(app.Flags, line.global)
-			i.warnOfRepeats(command.Flags, line.local)
+			if err := cmp.Or(i.checkRepeats(app.Flags, line.global, true), i.checkRepeats(command.Flags, line.local, false)); err != nil {
+				return err
+			}
 			err := action(c)
 			if limit := len(strings.Fields(command.ArgsUsage)); err == nil && c.NArg() > limit && !strings.Contains(command.ArgsUsage, "...") {
 				i.Warn(fmt.Sprintf("%s ignored the argument %.100q and any after it", command.HelpName, syntax.Redact(c.Args().Get(limit))))
@@ -39,8 +41,9 @@ func (i Ignored) Watch(app *cli.App, args []string) {
 	})
 }
 
-// warnOfRepeats quotes no values, which can be secrets.
-func (i Ignored) warnOfRepeats(flags []cli.Flag, words []string) {
+// checkRepeats refuses a flag whose values could be meant to add up. A later switch, or a later global flag that says
+// how to connect or print, can only be meant to override the one in an alias. It quotes no values, which can be secrets.
+func (i Ignored) checkRepeats(flags []cli.Flag, words []string, global bool) error {
 	given := givenValues(flagTable(flags), words)
 	for _, flag := range flags {
 		name := flag.Names()[0]
@@ -48,16 +51,20 @@ func (i Ignored) warnOfRepeats(flags []cli.Flag, words []string) {
 		for _, alias := range flag.Names() {
 			values = append(values, given[alias]...)
 		}
+		_, isSwitch := flag.(*cli.BoolFlag)
 		switch list, ok := flag.(cli.DocGenerationSliceFlag); {
 		case !slices.ContainsFunc(values, func(value string) bool { return value != values[0] }) || i.UsesAll != nil && i.UsesAll(name):
-		case !ok || !list.IsSliceFlag():
-			i.Warn(fmt.Sprintf("--%s is given several times, and only its last value is used; give it once", name))
-		case strings.Contains(list.GetUsage(), "`KEY=VALUE`"):
-			for _, key := range conflictingKeys(values) {
-				i.Warn(fmt.Sprintf("--%s sets %.100q several times, and a key has only one value; give it once", name, key))
+		case ok && list.IsSliceFlag():
+			if keys := conflictingKeys(values); len(keys) > 0 && strings.Contains(list.GetUsage(), "`KEY=VALUE`") {
+				return fmt.Errorf("--%s sets %.100q several times, and a key has only one value; give it once", name, keys[0])
 			}
+		case isSwitch || global && name != "namespace":
+			i.Warn(fmt.Sprintf("--%s is given several times, and only its last value is used; give it once", name))
+		default:
+			return fmt.Errorf("--%s is given several times, but takes one value; give it once", name)
 		}
 	}
+	return nil
 }
 
 // givenValues returns the values of each flag in words, which are flags with their values.
