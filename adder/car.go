@@ -139,7 +139,7 @@ func (im *carImporter) addRoot(root cid.Cid, name string) error {
 
 func (im *carImporter) checkRoots() error {
 	switch params, roots := &im.plan.params, len(im.roots); {
-	case roots == 1, params.ManyRoots, params.Partial && (roots == 0 || params.NoPin):
+	case roots == 1, params.ManyRoots, roots == 0 && params.Partial, roots > 1 && params.NoPin:
 		return nil
 	case roots == 0:
 		return api.Errorf(api.CodeInvalid, "CAR has 0 roots, but this kind of upload needs one; %s", partsHint)
@@ -149,7 +149,7 @@ func (im *carImporter) checkRoots() error {
 	}
 }
 
-const partsHint = "send the parts of a split CAR with POST /add?partial=true, or with 'cluster-ctl add' of this peer's version, without --resume or --complete"
+const partsHint = "export the CAR again, or send the parts of a split CAR with 'cluster-ctl add --partial' or POST /add?partial=true"
 
 // fillMissing finds the blocks that the roots need and the CARs do not contain: on the destinations, or
 // else in the cluster. As in Kubo, a CAR may hold only the new blocks, and also blocks that

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"path"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -11,13 +13,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
 )
 
-// Files describes local files to add. As in 'ipfs add', symbolic links are added as links unless
-// Follow applies. A path such as "link/" or "." names the directory, and a link to a CAR is followed.
+// Files describes local files to add. Symbolic links inside directories are added as links. One in Paths needs
+// Follow, unless its target is in Paths too. A path such as "link/" or "." names the directory, and a link to a CAR is followed.
 // A pipe in Paths, such as /dev/stdin, is read as a file.
 type Files struct {
 	Paths     []string  // files, directories or URLs; "-" is Stdin, and "." is named after the current directory
 	Recursive bool      // required to add directories
-	Hidden    bool      // include dot files inside directories
+	Hidden    bool      // include dot files inside directories; likely secrets, such as .env and .git, then fail the add
+	Include   []string  // names of dot files to include in any case, such as ".well-known"
 	Follow    bool      // follow symbolic links that are listed in Paths
 	Stdin     io.Reader // defaults to os.Stdin
 	// Progress, if set, is called from one goroutine with the total bytes of file content read so far.
@@ -75,7 +78,8 @@ func (f Files) Check() error { return f.form().Check() }
 func (f Files) Size() (total int64, err error) { return f.form().Size() }
 
 func (f Files) form() filetree.Form {
-	return filetree.Form{Options: filetree.Options{Hidden: f.Hidden}, Paths: f.Paths, Recursive: f.Recursive, Follow: f.Follow,
+	include := func(_, below string, _ bool) bool { return slices.Contains(f.Include, path.Base(below)) }
+	return filetree.Form{Options: filetree.Options{Hidden: f.Hidden, Include: include}, Paths: f.Paths, Recursive: f.Recursive, Follow: f.Follow,
 		Stdin: f.Stdin, Progress: f.Progress}
 }
 

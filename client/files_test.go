@@ -74,8 +74,10 @@ func TestAddPaths(t *testing.T) {
 		{"directory", client.Files{Paths: []string{dir + "/top/"}, Recursive: true}, 9, top},
 		{"hidden", client.Files{Paths: []string{dir + "/top"}, Recursive: true, Hidden: true}, 10,
 			slices.Insert(slices.Clone(top), 1, part("octet-stream", "top/.hidden", "h"))},
+		{"included", client.Files{Paths: []string{dir + "/top"}, Recursive: true, Include: []string{".hidden"}}, 10,
+			slices.Insert(slices.Clone(top), 1, part("octet-stream", "top/.hidden", "h"))},
 		{"a hidden file that is named", client.Files{Paths: []string{dir + "/top/.hidden"}}, 1, []string{part("octet-stream", ".hidden", "h")}},
-		{"link", client.Files{Paths: []string{dir + "/alias"}}, 0, []string{part("symlink", "alias", "lone")}},
+		{"link and target", client.Files{Paths: []string{dir + "/alias", dir + "/lone"}}, 1, []string{part("symlink", "alias", "lone"), part("octet-stream", "lone", "1")}},
 		{"link followed", client.Files{Paths: []string{dir + "/alias"}, Follow: true}, 1, []string{part("octet-stream", "lone", "1")}},
 		{"several and stdin", client.Files{Paths: []string{dir + "/lone", "-", dir + "/top/a"}, Stdin: strings.NewReader("in")}, 1,
 			[]string{part("octet-stream", "lone", "1"), part("octet-stream", "", "in"), part("octet-stream", "a", "")}},
@@ -240,10 +242,14 @@ func TestDirectoryDepth(t *testing.T) {
 // A URL is added under its last path segment, as in IPFS Cluster. A failed or truncated download
 // adds nothing.
 func TestAddFromTheWeb(t *testing.T) {
+	const packed = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\x03\x4b\x04\x00\x43\xbe\xb7\xe8\x01\x00\x00\x00" // "a"
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/docs/a%20b", "/docs/a b":
 			fmt.Fprint(w, "content")
+		case "/a.tar.gz":
+			w.Header().Set("Content-Encoding", "gzip")
+			fmt.Fprint(w, packed)
 		case "/half":
 			w.Header().Set("Content-Length", "100")
 			fmt.Fprint(w, "content")
@@ -272,6 +278,9 @@ func TestAddFromTheWeb(t *testing.T) {
 	}
 	if _ = add("/docs/a%20b?x=y"); got != "a+b: content" { // this fake peer adds nothing
 		t.Errorf("got %q", got)
+	}
+	if _ = add("/a.tar.gz"); got != "a.tar.gz: "+packed {
+		t.Errorf("with a Content-Encoding: got %q", got)
 	}
 	if err := add("/half"); err == nil || !strings.Contains(err.Error(), "EOF") {
 		t.Errorf("cut off: %v", err)

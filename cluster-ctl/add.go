@@ -49,8 +49,11 @@ func addCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			a.files.Ignore = rules.Ignores
-			matched := rules.SetArguments(a.files.Paths)
+			a.files.Ignore, a.files.Include = rules.Ignores, rules.Includes
+			if a.files.Paths, err = rules.Select(a.files.Paths); err != nil {
+				return usagef("%v", err)
+			}
+			setFilename(&params, a.files.Paths)
 			wait := waitOptions{target: api.StatusPinned, wait: c.Bool("wait") || c.IsSet("wait-timeout"), timeout: c.Duration("wait-timeout")}
 			if wait.wait && params.NoPin {
 				return usagef("--wait cannot be combined with --no-pin: nothing would be pinned")
@@ -69,8 +72,7 @@ func addCommand(p *program) *cli.Command {
 			for _, text := range a.warnings {
 				a.warn(text)
 			}
-			a.warnOfRules(rules, matched)
-			a.warnOfLinks()
+			a.warnOfRules(rules, nil)
 			if wait.wait && !a.last.Cid.Defined() {
 				return errors.New("--wait has nothing to wait for, because the CAR has no root; use it with the part that has the root")
 			}
@@ -91,13 +93,14 @@ func addFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "no-stream", Usage: "print all results at the end; with --enc json, as one array"},
 		&cli.BoolFlag{Name: "local", Usage: "upload the blocks to one holder only, preferably the contacted peer; the other holders fetch them"},
 		&cli.BoolFlag{Name: "no-pin", Usage: "store the blocks without pinning them; the next garbage collection can delete them"},
-		&cli.BoolFlag{Name: "complete", Usage: "refuse a CAR that lacks blocks or a root, instead of adding it as one part of a split CAR"},
+		&cli.BoolFlag{Name: "partial", Usage: "accept a CAR that lacks blocks or a root, as one part of a split CAR"},
+		&cli.BoolFlag{Name: "complete", Hidden: true}, // the default
 		&cli.BoolFlag{Name: "resume", Usage: "upload one large file so that it continues after a broken connection, or when the command is run again"},
 		&cli.BoolFlag{Name: "wait", Usage: "wait until the pin has its minimum number of replicas"},
 		waitTimeoutFlag(),
 		&cli.BoolFlag{Name: "nocopy", Hidden: true},
-		&cli.BoolFlag{Name: "hidden", Aliases: []string{"H"}, Usage: "include files whose names start with a dot"},
-		&cli.StringSliceFlag{Name: "ignore", KeepSpace: true, Usage: "leave out the entries of directories that match `RULE`, a line as in .gitignore; can be repeated"},
+		&cli.BoolFlag{Name: "hidden", Aliases: []string{"H"}, Usage: "include files whose names start with a dot; likely secrets, such as .env and .git, also need an --ignore rule for or against them"},
+		&cli.StringSliceFlag{Name: "ignore", KeepSpace: true, Usage: "leave out the paths that match `RULE`, a line as in .gitignore; one such as '!.well-known' includes a dot file; can be repeated"},
 		&cli.StringSliceFlag{Name: "ignore-rules-path", KeepSpace: true, TakesFile: true, Usage: "like --ignore, for each line of `FILE`; can be repeated"},
 		&cli.BoolFlag{Name: "dereference-args", Usage: "follow each PATH that is a symbolic link; links inside directories stay links"},
 	}
@@ -126,13 +129,17 @@ func (p *program) addParams(c *cli.Context) (api.AddParams, error) {
 		return api.AddParams{}, usagef("--nocopy is not supported: peers must store their own copy of the files; remove the flag")
 	}
 	params, err := p.dagParams(c)
-	params.Local, params.NoPin = c.Bool("local"), c.Bool("no-pin")
-	params.Partial = params.Format == "car" && !c.Bool("complete") && !params.InShards()
-	if err == nil && params.InShards() && (params.Local || params.NoPin) {
+	params.Local, params.NoPin, params.StreamChannels = c.Bool("local"), c.Bool("no-pin"), !c.Bool("no-stream")
+	params.Partial = params.Format == "car" && c.Bool("partial")
+	switch {
+	case err != nil:
+	case params.InShards() && (params.Local || params.NoPin):
 		err = usagef("--shard and --erasure pin the content on several peers; remove them, or --local and --no-pin")
+	case params.Partial && (params.InShards() || c.Bool("resume") || c.Bool("complete")):
+		err = usagef("--shard, --erasure, --resume and --complete need a complete CAR; remove them, or --partial")
+	case params.Format == "car" && (c.IsSet("ignore") || c.IsSet("ignore-rules-path")):
+		err = usagef("ignore rules cannot leave files out of a CAR, whose blocks are stored as they are; remove the rules, or add the directory instead")
 	}
-	params.StreamChannels = !c.Bool("no-stream")
-	setFilename(&params, c.Args().Slice())
 	return params, err
 }
 
@@ -247,15 +254,6 @@ func (a *addRun) send(ctx context.Context, params api.AddParams, emit func(api.A
 		return err
 	}
 	return emit(root)
-}
-
-// warnOfLinks names the arguments that were added as symbolic links, without their content.
-func (a *addRun) warnOfLinks() {
-	for _, path := range a.files.Paths {
-		if target, err := os.Readlink(path); err == nil && !a.files.Follow && !isStream(path) {
-			a.warn(fmt.Sprintf("%s is a symbolic link, and only the link was added; use --dereference-args to add %s", show.Name(path), show.Name(target)))
-		}
-	}
 }
 
 // reportCopies prints the number of complete copies of the root to stderr. JSON output has the

@@ -1,12 +1,9 @@
 package main
 
 import (
-	"fmt"
-
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/internal/ignorerules"
-	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
@@ -30,12 +27,9 @@ func ignoreRules(c *cli.Context) (*ignorerules.Placed, error) {
 	return rules, nil
 }
 
-// warnOfRules prints the warnings of rules after an upload, and names the arguments that they match.
-func (p *program) warnOfRules(rules *ignorerules.Placed, matched []string) {
+// warnOfRules prints the warnings of rules after an upload.
+func (p *program) warnOfRules(rules *ignorerules.Placed, _ []string) {
 	for _, text := range rules.Warnings() {
 		p.warn(text)
-	}
-	for _, path := range matched {
-		p.warn(fmt.Sprintf("%s matches an ignore rule, but was added because it is an argument", show.Name(path)))
 	}
 }

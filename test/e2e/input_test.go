@@ -90,7 +90,7 @@ func linkArguments(c inputCluster) {
 		}
 	}
 	c.says("cd current; ctl0 add -r .", " 42/index")
-	c.says("ctl0 add -Qr current", "only the link")
+	c.says("! ctl0 add -Qr current", "--dereference-args")
 	c.says("ctl0 add -Q --resume --dereference-args page", c.sh("ctl0 add -Q current/index"))
 }
 
@@ -101,8 +101,8 @@ func unrelatedBlocks(c inputCluster) {
 
 func splitCAR(c inputCluster) {
 	add := " --token " + c.customer("split") + " add --format car "
-	c.says("! ctl0"+add+`--complete "$DATA/split-1.car"`, "nothing was pinned")
-	if out := c.says("ctl0"+add+`"$DATA/split-1.car"`, "incomplete"); strings.Contains(out, "complete cop") {
+	c.says("! ctl0"+add+`"$DATA/split-1.car"`, "nothing was pinned")
+	if out := c.says("ctl0"+add+`--partial "$DATA/split-1.car"`, "incomplete"); strings.Contains(out, "complete cop") {
 		c.Errorf("after the first part: %s", out)
 	}
 	c.says("ctl1"+add+`--wait-timeout 15s "$DATA/split-2.car"`, "complete copies")
@@ -143,7 +143,7 @@ func splitImport(c inputCluster) {
 	if err := os.WriteFile(filepath.Join(c.dir, "part.car"), append([]byte("\x11\xa2\x65roots\x80\x67version\x01"), whole[a:b]...), 0o600); err != nil {
 		c.Fatal(err)
 	}
-	c.says("ctl1 --token "+token+" add --format car --local part.car", "no root")
+	c.says("ctl1 --token "+token+" add --format car --partial --local part.car", "no root")
 	send(c.peers[2], append(whole[:header:header], whole[b:]...), `"PinErrorMsg":""`)
 	c.says("ctl2 --token "+token+" cat "+top.String()+"/a", "CCCC")
 }
@@ -216,9 +216,9 @@ func rewrittenExport(c inputCluster) {
 
 // With --enc json, scripts parse stderr too.
 func jsonWarnings(c inputCluster) {
-	root := c.sh("echo warned >f; ln -s f link; ctl0 add -Q f")
+	root := c.sh("echo warned >f; mkdir d; ln -s ../f d/link; ctl0 add -Q f")
 	c.sh("ctl0 --token " + c.customer("warned") + " pin add --no-status " + root)
-	for script, want := range map[string]string{"add --expire-in 1h f": "no expiry", "add link 2>&1 >out": "symbolic link", "status " + root: "warned"} {
+	for script, want := range map[string]string{"add --expire-in 1h f": "no expiry", "add -r d 2>&1 >out": "symbolic link", "status " + root: "warned"} {
 		if out := c.says("ctl0 --enc json "+script, want); !json.Valid([]byte(out)) {
 			c.Errorf("%s: %s", script, out)
 		}

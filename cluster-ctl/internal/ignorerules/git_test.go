@@ -162,7 +162,7 @@ func TestPlacedRulesAgreeWithGit(t *testing.T) {
 		}
 		ignored := "\x00" + git(t, repo, input, "check-ignore", "--no-index", "--stdin", "-z")
 		byGit := func(at string) bool { return strings.Contains(ignored, "\x00./"+path.Join("site", at)+"\x00") }
-		rules, err := Place(sources)
+		rules, err := place(sources)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -29,6 +30,8 @@ type Placed struct {
 	files   []string       // absolute
 	sources []placedSource // the first that matches decides
 	byRoot  map[string]reading
+	// readsGitFiles is true if a source is a .gitignore. Those below it then apply too, as in Git.
+	readsGitFiles bool
 	// keepsAnArgument is true if the rules leave something of one of several arguments.
 	keepsAnArgument bool
 }
@@ -37,6 +40,7 @@ type Placed struct {
 type placedSource struct {
 	file      string // absolute; "" for the command line
 	isGitFile bool
+	found     bool     // a .gitignore that no Source names
 	dirs      []string // absolute; the rules apply from each, and unless isGitFile from the added directory
 	lines     []string
 }
@@ -45,6 +49,7 @@ type placedSource struct {
 type reading struct {
 	root   string // absolute
 	layers []layer
+	inside map[string]reading // with the .gitignore files down to a directory below root
 }
 
 // layer is a source with its matcher. All rules of that are negated, which makes it disregard an entry's parents.
@@ -56,8 +61,25 @@ type layer struct {
 // anyName is a name that only a wildcard matches.
 const anyName = "\x01"
 
-// Place parses sources as one list.
+// ruleList matches a rule that was meant as several, or has a comment.
+var ruleList = regexp.MustCompile(`[^\\],| #`)
+
+// Place parses sources as one list. It refuses a rule that would let the files through that it was meant for.
 func Place(sources []Source) (*Placed, error) {
+	for _, source := range sources {
+		if source.File == "" && ruleList.MatchString(source.Text) {
+			return nil, fmt.Errorf("--ignore %q is one rule, with its commas and comments; "+
+				"repeat the flag for each rule, or put a backslash before a comma or # that is part of a name", source.Text)
+		}
+	}
+	p, err := place(sources)
+	if err == nil && len(p.invalid) > 0 {
+		return nil, p.invalid[0]
+	}
+	return p, err
+}
+
+func place(sources []Source) (*Placed, error) {
 	var texts []string
 	for _, source := range sources {
 		texts = append(texts, source.Text)
@@ -73,9 +95,10 @@ func Place(sources []Source) (*Placed, error) {
 		if lines = lines[count:]; source.File != "" {
 			placed.file = absolute(source.File)
 			p.files, placed.dirs = append(p.files, placed.file), []string{filepath.Dir(placed.file)}
-		} else if placed.dirs = []string{absolute("."), absolute("/")}; strings.Contains(source.Text, ",") || strings.Contains(source.Text, " #") {
-			p.warnings = append(p.warnings, fmt.Sprintf("--ignore %q is one rule, with its commas and comments; repeat the flag for each rule", source.Text))
+		} else {
+			placed.dirs = []string{absolute("."), absolute("/")}
 		}
+		p.readsGitFiles = p.readsGitFiles || placed.isGitFile
 		p.sources = append(p.sources, placed)
 	}
 	slices.Reverse(p.sources)
@@ -93,8 +116,13 @@ func (s placedSource) precedence() int {
 	case strings.HasSuffix(file, "/git/ignore"), strings.HasSuffix(file, "/.gitignore_global"):
 		return -1
 	}
-	return 1 << 30
+	return highestPrecedence
 }
+
+const highestPrecedence = 1 << 30
+
+// isOfGit reports whether Git reads the source. It then also ignores build output, which people do add.
+func (s placedSource) isOfGit() bool { return s.precedence() != highestPrecedence }
 
 // inWorkTree returns s as it applies in a work tree of Git. Git applies info/exclude and the user's own file, which
 // can have any name, from the top.
@@ -169,10 +197,15 @@ func (r reading) ignoringRule(entry string, isDir bool) string {
 
 // literalReading has all rules.
 func (p *Placed) literalReading(root string) reading {
-	r := reading{root: absolute(root)}
+	r := reading{root: absolute(root), inside: map[string]reading{}}
 	top := workTree(r.root)
 	for _, source := range p.sources {
 		r.layers = append(r.layers, source.inWorkTree(top).compile())
+	}
+	for dir := r.root; p.readsGitFiles && (dir == r.root || p.isBelowGitFile(dir)); dir = filepath.Dir(dir) {
+		if r = p.withGitFile(r, dir); dir == filepath.Dir(dir) {
+			break
+		}
 	}
 	return r
 }
@@ -183,31 +216,6 @@ func (r reading) keepsAnEntry() bool {
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 		return !strings.HasPrefix(e.Name(), ".") && r.ignoringRule(filepath.Join(r.root, e.Name()), e.IsDir()) == ""
 	})
-}
-
-// SetArguments takes the paths of a command before any call of Ignores, and returns those that a rule matches.
-// A lone directory is not among them, because that is how people add their build output.
-func (p *Placed) SetArguments(paths []string) (matched []string) {
-	if len(p.sources) == 0 {
-		return nil
-	}
-	var parent reading
-	for _, name := range paths {
-		info, err := os.Stat(name)
-		if err != nil || info.IsDir() && len(paths) == 1 {
-			continue
-		}
-		entry := absolute(name)
-		if dir := filepath.Dir(entry); dir != parent.root {
-			parent = p.literalReading(dir)
-		}
-		if p.git.MatchPath(filepath.Base(entry), info.IsDir()) || parent.ignoringRule(entry, info.IsDir()) != "" {
-			matched = append(matched, name)
-		} else if !p.keepsAnArgument {
-			p.keepsAnArgument = !info.IsDir() || p.literalReading(name).keepsAnEntry()
-		}
-	}
-	return matched
 }
 
 // readingOf omits the rules that cover the entire directory if they leave nothing of it or of another argument.
@@ -230,7 +238,7 @@ func (p *Placed) readingOf(root string) reading {
 func (l layer) withoutCovering(dir string) layer {
 	kept := l.placedSource
 	kept.lines = slices.DeleteFunc(slices.Clone(l.lines), func(line string) bool {
-		above := slices.DeleteFunc(slices.Clone(l.dirs), func(from string) bool { return from == dir })
+		above := slices.DeleteFunc(slices.Clone(l.dirs), func(from string) bool { return from == dir && !l.found })
 		one := placedSource{isGitFile: l.isGitFile, lines: []string{line}}
 		return one.compile().match(above, filepath.Join(dir, anyName), false) > 0
 	})
@@ -244,7 +252,7 @@ func (p *Placed) Ignores(root, below string, isDir bool) bool {
 	}
 	r := p.readingOf(root)
 	entry := filepath.Join(r.root, filepath.FromSlash(below))
-	if path.Base(below) == gitFile && len(p.files) > 0 && !slices.Contains(p.files, entry) {
+	if r = p.readingIn(r, filepath.Dir(entry)); path.Base(below) == gitFile && len(p.files) > 0 && !p.readsGitFiles {
 		p.warnOfEntry(below, "has no effect; give it with another --ignore-rules-path")
 	}
 	fromTop, rule := p.Rules.Ignores(below, isDir), r.ignoringRule(entry, isDir)
@@ -253,7 +261,28 @@ func (p *Placed) Ignores(root, below string, isDir bool) bool {
 		p.warnOfEntry(below, fmt.Sprintf("was left out, although Git keeps it, because all rules also apply from the top of the added directory; "+
 			"include it with --ignore %q", "!/"+below))
 	case !fromTop && rule != "":
-		p.warnOfEntry(below, fmt.Sprintf("was left out by the rule %q, as in Git; release 0.5 added it", rule))
+		p.warnOfEntry(below, fmt.Sprintf("was left out by the rule %q, as in Git", rule))
 	}
 	return fromTop || rule != ""
+}
+
+// Includes reports whether the command line asks for a dot file that is not ignored, with a rule such as "!.well-known".
+// A file's rule does not, because it says what Git keeps, and neither does a wildcard for all names.
+func (p *Placed) Includes(root, below string, isDir bool) bool {
+	if len(p.sources) == 0 {
+		return false
+	}
+	r := p.readingOf(root)
+	return slices.ContainsFunc(r.layers, func(l layer) bool {
+		if l.file != "" {
+			return false
+		}
+		line := l.match(append(slices.Clone(l.dirs), r.root), filepath.Join(r.root, filepath.FromSlash(below)), isDir)
+		if line == 0 {
+			return false
+		}
+		rule, negated := strings.CutPrefix(l.lines[line-1], "!")
+		name := path.Base(rule)
+		return negated && strings.HasPrefix(name, ".") && strings.Trim(name, ".*?") != ""
+	})
 }

@@ -15,6 +15,7 @@ type Rules struct {
 	lines    []string
 	git      *gitignore.Matcher
 	loose    looseRules
+	invalid  []error // of the rules that cannot match what they were meant to
 	warnings []string
 	warned   map[string]bool // paths
 }
@@ -29,9 +30,7 @@ const iconRule = "Icon\r"
 func Parse(texts ...string) (*Rules, error) {
 	r := &Rules{git: gitignore.New(""), warned: map[string]bool{}}
 	for _, text := range texts {
-		for line := range strings.SplitSeq(strings.TrimPrefix(text, "\ufeff"), "\n") {
-			r.lines = append(r.lines, strings.TrimSuffix(line, "\r"))
-		}
+		r.lines = append(r.lines, linesOf(text)...)
 	}
 	var spelled strings.Builder
 	spelled.WriteString("\ufeff") // the library removes one of these, and one carriage return from each line
@@ -41,22 +40,29 @@ func Parse(texts ...string) (*Rules, error) {
 		}
 		text, ok := respell(line)
 		if !ok {
-			r.warnOfRule(i+1, "put a backslash before a literal bracket or backslash")
+			r.noteMalformed(i+1, "put a backslash before a literal bracket or backslash")
 		} else if text != "" && !utf8.ValidString(line) {
-			r.warnings = append(r.warnings, fmt.Sprintf("the ignore rule %q is not UTF-8, so it misses names that are; save the file as UTF-8", line))
+			r.invalid = append(r.invalid, fmt.Errorf("the ignore rule %q is not UTF-8, so it misses names that are; save the file as UTF-8", line))
 		}
 		spelled.WriteString(text + "\r\n")
 		r.loose = append(r.loose, parseLoose(line, i+1)...)
 	}
 	r.git.AddPatterns([]byte(spelled.String()), "")
 	for _, invalid := range r.git.Errors() {
-		r.warnOfRule(invalid.Line, invalid.Message)
+		r.noteMalformed(invalid.Line, invalid.Message)
 	}
 	return r, nil
 }
 
-func (r *Rules) warnOfRule(line int, why string) {
-	r.warnings = append(r.warnings, fmt.Sprintf("the ignore rule %q matches nothing; %s", r.lines[line-1], why))
+func linesOf(text string) (lines []string) {
+	for line := range strings.SplitSeq(strings.TrimPrefix(text, "\ufeff"), "\n") {
+		lines = append(lines, strings.TrimSuffix(line, "\r"))
+	}
+	return lines
+}
+
+func (r *Rules) noteMalformed(line int, why string) {
+	r.invalid = append(r.invalid, fmt.Errorf("the ignore rule %q matches nothing; %s", r.lines[line-1], why))
 }
 
 // Ignores reports whether to leave out the entry at a path with slashes, in a directory that is not left out.
@@ -90,7 +96,7 @@ func (r *Rules) warnOfEntry(below, text string) {
 	r.warned[below] = true
 }
 
-// Warnings names the invalid rules, and the entries so far that they treat in a way that may surprise.
+// Warnings names the entries so far that the rules treat in a way that may surprise.
 func (r *Rules) Warnings() []string {
 	if more := len(r.warned) - maxNamed; more > 0 {
 		return append(slices.Clone(r.warnings), fmt.Sprintf("the ignore rules may not mean what was intended for %d more entries", more))

@@ -80,8 +80,8 @@ func TestManyEntriesAreCounted(t *testing.T) {
 
 func TestRulesThatCannotMatch(t *testing.T) {
 	for _, rule := range []string{"a[", `a\`, "[[:word:]]", "cl\xe9"} {
-		if got := mustParse(t, "# \xe9 [\n"+rule).Warnings(); len(got) != 1 || !strings.Contains(got[0], fmt.Sprintf("%q", rule)) {
-			t.Errorf("%q: %q", rule, got)
+		if _, err := Place([]Source{{Text: "# \xe9 [\n" + rule, File: "rules"}}); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("%q", rule)) {
+			t.Errorf("%q: %v", rule, err)
 		}
 	}
 	if _, err := Parse("*.log\n.\x00e\x00n\x00v\x00"); err == nil {

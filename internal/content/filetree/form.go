@@ -106,11 +106,14 @@ func (f Form) walk(visit func(fs.DirEntry)) error {
 			if err != nil {
 				return err
 			}
-			if at != root.path && (f.hides(entry) || f.ignores(root.path, filepath.Dir(at), entry)) {
+			if at != root.path && (f.ignores(root.path, filepath.Dir(at), entry) || f.hides(root.path, filepath.Dir(at), entry)) {
 				if entry.IsDir() {
 					return filepath.SkipDir
 				}
 				return nil
+			}
+			if err := f.checkSecret(root.path, filepath.Dir(at), entry); err != nil && at != root.path {
+				return err
 			}
 			if entry.IsDir() && depth(root.path, at) > api.MaxAddDepth {
 				return api.ErrTooDeep
@@ -142,6 +145,7 @@ type root struct {
 	stdin      bool     // if set, path is empty
 	pipe       bool     // path is a pipe, or a link to one
 	web        *url.URL // if set, path is empty
+	link       string   // the target, if path is a symbolic link
 }
 
 // roots validates the paths before anything is sent.
@@ -166,7 +170,20 @@ func (f Form) roots() ([]root, error) {
 	if len(out) == 0 {
 		return nil, api.Errorf(api.CodeInvalid, "nothing to add; name at least one file")
 	}
+	for _, r := range out {
+		if r.link != "" && !r.leadsInto(out) {
+			return nil, api.Errorf(api.CodeInvalid, "%s is a symbolic link, which would be stored without its target; use --dereference-args to add %q", seen[r.name], r.link)
+		}
+	}
 	return out, nil
+}
+
+// leadsInto reports whether a link leads to or into one of the roots, beside which it is stored.
+func (r root) leadsInto(roots []root) bool {
+	top, _, _ := strings.Cut(filepath.ToSlash(filepath.Clean(r.link)), "/")
+	return filepath.IsLocal(r.link) && slices.ContainsFunc(roots, func(other root) bool {
+		return other.name == top && other.path == filepath.Join(filepath.Dir(r.path), top)
+	})
 }
 
 func (f Form) root(given string) (root, error) {
@@ -187,7 +204,13 @@ func (f Form) root(given string) (root, error) {
 	if info.IsDir() && !f.Recursive {
 		return root{}, api.Errorf(api.CodeInvalid, "%s is a directory; use -r to add it recursively", given)
 	}
-	return root{path: at, name: name}, nil
+	r := root{path: at, name: name}
+	if info.Mode().Type() == fs.ModeSymlink {
+		if r.link, err = os.Readlink(at); err != nil {
+			return root{}, ReadError(err)
+		}
+	}
+	return r, nil
 }
 
 // resolve returns the path that given leads to, and its name in the upload. filepath.Abs would lead
@@ -403,6 +426,8 @@ func (f *formWriter) download(ctx context.Context, r root) error {
 	if err != nil {
 		return ReadError(err)
 	}
+	// Without this header Go unpacks a response with a Content-Encoding, as many servers label a .gz file.
+	request.Header.Set("Accept-Encoding", "identity")
 	if err := f.out.Flush(); err != nil { // the request may take long
 		return err
 	}

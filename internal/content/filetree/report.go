@@ -107,7 +107,7 @@ func (r *reporter) report() Report {
 		quoted = append(quoted, fmt.Sprintf("%q", at))
 	}
 	if len(quoted) > 0 {
-		out.DotFiles = fmt.Sprintf("dot files were left out: %s%s; include them with --hidden, or confirm with --ignore '.*'",
+		out.DotFiles = fmt.Sprintf("dot files were left out: %s%s; include one with a rule such as --ignore '!.well-known', or confirm with --ignore '.*'",
 			strings.Join(quoted, ", "), r.dotFiles.rest())
 	}
 	return out

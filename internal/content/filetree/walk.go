@@ -3,6 +3,7 @@ package filetree
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -28,6 +29,8 @@ type Options struct {
 	Hidden bool // include dot files
 	// Ignore, if set, reports whether to leave out the entry at a path with slashes below the root.
 	Ignore func(root, below string, isDir bool) bool
+	// Include, if set, reports whether a dot file that is not ignored was asked for by its name.
+	Include func(root, below string, isDir bool) bool
 	// Settle is how long a file must keep its size after its last write to count as complete.
 	Settle time.Duration
 	// Writers, if set, finds the files that are open for writing.
@@ -38,7 +41,25 @@ func (o Options) ignores(root, dir string, e fs.DirEntry) bool {
 	return o.Ignore != nil && o.Ignore(root, Below(root, filepath.Join(dir, e.Name())), e.IsDir())
 }
 
-func (o Options) hides(e fs.DirEntry) bool { return !o.Hidden && strings.HasPrefix(e.Name(), ".") }
+func (o Options) includes(root, dir string, e fs.DirEntry) bool {
+	return o.Include != nil && o.Include(root, Below(root, filepath.Join(dir, e.Name())), e.IsDir())
+}
+
+func (o Options) hides(root, dir string, e fs.DirEntry) bool {
+	return !o.Hidden && strings.HasPrefix(e.Name(), ".") && !o.includes(root, dir, e)
+}
+
+// secretNames are the dot files that usually hold credentials or a project's history.
+var secretNames = []string{".aws", ".env", ".envrc", ".git", ".git-credentials", ".gnupg", ".hg", ".kube", ".netrc", ".pgpass", ".pypirc", ".ssh", ".svn"}
+
+// checkSecret refuses an entry that is neither ignored nor hidden, if Hidden alone would publish a likely secret.
+func (o Options) checkSecret(root, dir string, e fs.DirEntry) error {
+	name := e.Name()
+	if !slices.Contains(secretNames, name) && !strings.HasPrefix(name, ".env.") || o.includes(root, dir, e) {
+		return nil
+	}
+	return fmt.Errorf("%q usually holds secrets; leave it out with --ignore '%s', or include it with --ignore '!%[2]s'", filepath.Join(dir, name), name)
+}
 
 // Below returns the path with slashes from the root of a walk to one of its entries.
 func Below(root, at string) string {
@@ -139,9 +160,6 @@ func (w *walker) directory(ctx context.Context, at, name string) error {
 	return w.Directory(name, len(entries), func() error {
 		for i, e := range entries {
 			entries[i] = entry{} // frees the name
-			if e.name == ".git" || e.name == ".env" || strings.HasPrefix(e.name, ".env.") {
-				w.warn(filepath.Join(at, e.name), "is included and may hold secrets; leave it out with --ignore")
-			}
 			if err := w.visit(ctx, filepath.Join(at, e.name), path.Join(name, e.name), e.mode); err != nil {
 				return err
 			}
@@ -174,9 +192,12 @@ func (w *walker) list(at string) (entries []entry, _ error) {
 		for _, e := range batch {
 			switch {
 			case w.ignores(w.root, at, e):
-			case w.hides(e):
+			case w.hides(w.root, at, e):
 				w.skipDotFile(filepath.Join(at, e.Name()))
 			default:
+				if err := w.checkSecret(w.root, at, e); err != nil {
+					return nil, err
+				}
 				entries = append(entries, entry{e.Name(), e.Type()})
 			}
 		}
