@@ -64,6 +64,8 @@ type PeerReport struct {
 	Stalls *Stalls `json:",omitempty" codec:",omitempty"`
 	// Restrictions are the peer's limits on access to content. Older versions report none.
 	Restrictions Restrictions `json:",omitzero" codec:",omitempty"`
+	// NodeKeys lists the first few IPNS keys of the embedded node, in case the peer is removed while it is down.
+	NodeKeys []NodeKey `json:",omitempty" codec:",omitempty"`
 	// Introduced lists the addresses of outside IPFS nodes to which users have connected the peer's node.
 	Introduced []string `json:",omitempty" codec:",omitempty"`
 	// Settings holds the values that should be the same on all peers, by key, without secrets. It is nil if

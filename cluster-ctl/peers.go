@@ -44,12 +44,12 @@ func peersRmCommand(p *program) *cli.Command {
 		Usage:     "Remove a peer from the cluster",
 		ArgsUsage: peerArgsUsage,
 		Description: "The peer's pins are reallocated to other peers. It keeps its data but can no longer connect to the cluster.\n\n" +
-			"The command fails if the peer, up or down, may have the only complete replica of a pin. " +
-			"Run 'cluster-ctl peers drain' first to move its pins.\n\n" +
-			"It warns of what only that peer has: its node's IPNS keys, MFS tree and own pins, unfinished uploads, and the only " +
+			"The command fails if the peer, up or down, may have the only complete replica of a pin, or the last copy of an IPNS key. " +
+			"First move its pins with 'cluster-ctl peers drain', and its keys with 'cluster-ctl name adopt'.\n\n" +
+			"It warns of what else only that peer has: its node's MFS tree and own pins, unfinished uploads, and the only " +
 			"scheduled backups. Warnings do not stop the removal; see them first with --warnings-only.\n\n" + peerHelp,
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "force",
-			Usage: "remove the peer even if this loses the last replica of pins or leaves too few live voters for a quorum"},
+			Usage: "remove the peer even if this loses the last copy of pins or keys, or leaves too few live voters for a quorum"},
 			&cli.BoolFlag{Name: "warnings-only", Usage: "print the warnings, and do not remove the peer"}},
 		Action: func(c *cli.Context) error {
 			id, err := p.peerArg(c)

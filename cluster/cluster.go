@@ -212,6 +212,8 @@ type Deps struct {
 	Received func(c api.Cid, via peer.ID)
 	// DrainWarnings describes what draining a peer will not move. It is optional.
 	DrainWarnings func(context.Context, peer.ID) []string
+	// CheckLastKeys fails if the last copy of an IPNS key would be lost with a peer. It is optional.
+	CheckLastKeys func(context.Context, peer.ID) error
 	// LeaderChanged returns a channel that is closed when the leader next changes. It is optional.
 	LeaderChanged func() <-chan struct{}
 	// Operations forwards leader operations with their callers. If it is nil, they go through the methods of Remote.
@@ -323,7 +325,7 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 		membership.Config{Self: cfg.Self, Name: cfg.Name, ClusterID: cfg.ClusterID, Version: cfg.Version.Version, SpreadBy: new(spread.Tags(cfg.SpreadBy)),
 			Recovered: cfg.Recovered, Voters: cfg.Voters, SettleTime: cfg.SettleTime, LostTime: cfg.LostTime, PeerTimeout: cfg.PeerTimeout},
 		membership.Deps{State: deps.State, Log: deps.Log, Raft: deps.Membership, Statuses: c.Statuses, Agreement: c.agreement,
-			Peers: others, Clock: clock, Wall: deps.Wall, Logger: deps.Logger})
+			Peers: others, Clock: clock, Wall: deps.Wall, Logger: deps.Logger, CheckLastKeys: deps.CheckLastKeys})
 	c.Members = membership.NewMembers(seats, deps.Remote)
 
 	defaults := api.Policy{ReplicationFactorMin: cfg.DefaultMin, ReplicationFactorMax: cfg.DefaultMax,

@@ -50,17 +50,30 @@ var keyRoutes = map[string]keyRoute{
 	"name/resolve": {route{options: resolveOptions, unchecked: nodeResolveOptions, args: []string{"name"}, element: "ResolvedPath"}, resolvesOwned, (*keyring).resolveName},
 }
 
-// createsOwned leaves a new key to the node, where every token with the scope node can use it, unless the
-// call has local=false.
+// createsOwned gives a new key to the cluster, unless the call has local=true.
 func createsOwned(k *keyring, call kuborpc.Call) bool {
-	if len(call.Args) != 1 {
+	if len(call.Args) != 1 || call.Args[0] == selfKey { // the node refuses these
 		return false
 	}
 	_, taken := k.owned(call.Args[0])
-	return taken || slices.ContainsFunc(slices.Concat(call.Options[localOption.name], call.Options[localOption.short]), func(text string) bool {
+	local, _ := localOf(call)
+	return taken || !local
+}
+
+// localOf returns the option local of a call, and whether it is given.
+func localOf(call kuborpc.Call) (local, given bool) {
+	texts := slices.Concat(call.Options[localOption.name], call.Options[localOption.short])
+	return len(texts) > 0 && !slices.ContainsFunc(texts, func(text string) bool {
 		local, _ := kuborpc.ParseBool(text) // parse reports an invalid value
 		return !local
-	})
+	}), len(texts) > 0
+}
+
+// mayMeanNodeKey reports whether a command would change another key than the client means if a node key that this
+// peer does not see has its label.
+func mayMeanNodeKey(call kuborpc.Call) bool {
+	_, chosen := localOf(call)
+	return call.Name == "key/rm" || call.Name == "key/rename" || (call.Name == "key/gen" || call.Name == "key/import") && !chosen
 }
 
 func hasOwned(k *keyring, _ kuborpc.Call) bool {
@@ -104,8 +117,7 @@ func (p *proxy) serveKeyCommand(w *responseWriter, r *http.Request, command kubo
 	if enabled {
 		err = k.load(r.Context(), k.caller.May(api.ScopeNode) && !withoutNodeKeys(r, command))
 	}
-	// The label may be meant for a node key of the absent peer.
-	ambiguous := withoutNodeKeys(r, command) && (command.Name == "key/rm" || command.Name == "key/rename")
+	ambiguous := withoutNodeKeys(r, command) && mayMeanNodeKey(command)
 	if err == nil && k.caller.May(api.ScopeNode) && (!enabled || ambiguous || !found.inCluster(k, command)) {
 		if slices.Contains(found.options, localOption) { // Kubo would log that it is deprecated
 			command.Options.Del(localOption.name)

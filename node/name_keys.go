@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/keystore"
 	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -28,6 +30,35 @@ func (n *Node) ExportNameKey(ctx context.Context, key string) (api.NameImport, e
 		return api.NameImport{}, fmt.Errorf("read the IPNS key %q: %w", key, err)
 	}
 	return o.names.Export(ctx, private)
+}
+
+// NodeKeys returns the first limit of NameKeys, with their IPNS names.
+func (n *Node) NodeKeys(ctx context.Context, limit int) (keys []api.NodeKey, _ error) {
+	labels, err := n.NameKeys(ctx)
+	if err != nil || len(labels) == 0 {
+		return nil, err
+	}
+	o, _, done, err := n.ops.begin(ctx, "read the IPNS keys")
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	for _, label := range labels[:min(len(labels), limit)] {
+		id := o.core.Identity
+		if label != "self" {
+			private, err := o.core.Repo.Keystore().Get(label)
+			if errors.Is(err, keystore.ErrNoSuchKey) { // it was removed meanwhile
+				continue
+			} else if err == nil {
+				id, err = peer.IDFromPrivateKey(private)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("read the IPNS key %q: %w", label, err)
+			}
+		}
+		keys = append(keys, api.NodeKey{Label: label, Name: ipns.NameFromPeer(id).AsPath().String()})
+	}
+	return keys, nil
 }
 
 // RemoveNameKey deletes a key from the keystore if it still is the one that ExportNameKey returned.

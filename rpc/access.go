@@ -105,6 +105,7 @@ var accessRules = map[string]rule{
 	"Tracing.Expect":            {roles: members, doc: "gives a holder the trace contexts of pins, so that its fetches join their traces"},
 	"Node.RepoStat":             {roles: members, doc: "returns the size of the peer's IPFS repository"},
 	"Node.DrainWarnings":        {roles: members, doc: "lists what a drain would leave behind on the peer's IPFS node"},
+	"Node.Keys":                 {roles: members, doc: "lists the labels and names of the IPNS keys in the peer's IPFS node"},
 	"Node.AdoptName":            {roles: members, doc: "moves an IPNS key from the peer's IPFS node to the cluster"},
 	"Node.Connected":            {roles: members, doc: "lists the IPFS nodes that the peer's node is connected to"},
 	"Node.RepoGC":               {roles: members, doc: "Node.CollectGarbage for peers of the first release"},

@@ -61,6 +61,8 @@ type Deps struct {
 	Clock     *peers.Clock
 	Wall      func() time.Time
 	Logger    *slog.Logger
+	// CheckLastKeys fails if the last copy of an IPNS key would be lost with a peer. It may be nil.
+	CheckLastKeys func(context.Context, peer.ID) error
 }
 
 // Seats is the leader's membership controller: it admits and removes members and chooses the

@@ -17,7 +17,7 @@ import (
 )
 
 // RemovePeer removes a member. Unless forced, it fails if the cluster would lose its quorum or the
-// last copy of a pin. The only voter is never removed.
+// last copy of a pin or an IPNS key. The only voter is never removed.
 func (c *Seats) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 	c.removing.Lock()
 	defer c.removing.Unlock()
@@ -31,6 +31,11 @@ func (c *Seats) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 	if !req.Force {
 		if err := c.checkLastCopies(ctx, req.Peer); err != nil {
 			return err
+		}
+		if check := c.deps.CheckLastKeys; check != nil {
+			if err := check(ctx, req.Peer); err != nil {
+				return err
+			}
 		}
 		if err := c.confirmQuorumWithout(ctx, members, member); err != nil {
 			return err

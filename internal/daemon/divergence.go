@@ -71,6 +71,10 @@ func (d *Daemon) report(ctx context.Context) api.PeerReport {
 	report.Replica = d.checker.Report()
 	report.Settings = d.sharedSettings()
 	report.Restrictions = d.opts.Config.Restrictions()
+	report.Restrictions.Credentials = d.settings.Combined().Config.Restrictions().Credentials
+	if keys := d.naming.nodeKeys.Load(); keys != nil {
+		report.NodeKeys = *keys
+	}
 	if n, ok := d.node.(interface{ Introduced() []string }); ok {
 		report.Introduced = n.Introduced()
 	}

@@ -333,6 +333,7 @@ func (d *Daemon) openCluster() (err error) {
 		Term:          func() (uint64, uint64) { stats := d.log.Stats(); return stats.Term, stats.LeaderChanges },
 		Conditions:    d.conditions,
 		DrainWarnings: warnings.Of,
+		CheckLastKeys: d.checkLastKeys,
 		Guard:         &d.gc,
 		Expedite:      d.log.Expedite,
 		Demand:        d.log.Demand,

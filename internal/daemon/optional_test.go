@@ -25,5 +25,6 @@ var (
 	_ optional.StripeIndex     = (*index.Index)(nil)
 	_ optional.NameAdopter     = nodeHandler{}
 	_ rpc.DrainWarner          = nodeHandler{}
+	_ rpc.KeyLister            = nodeHandler{}
 	_ rpc.Tenancy              = clusterHandler{}
 )

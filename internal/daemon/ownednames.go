@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/naming"
@@ -17,6 +18,7 @@ type namingParts struct {
 	once      sync.Once
 	directory *naming.Directory
 	leader    *naming.Leader
+	nodeKeys  atomic.Pointer[[]api.NodeKey] // for the reports
 }
 
 // nameDirectory returns the local lookup of owned names. The pinset must be open.

@@ -160,6 +160,7 @@ func (d *Daemon) startPinsetUsers(g *worker.Group) {
 	g.Go(worker.Essential("sites", d.follows.Sites().Run))
 	g.Go(worker.Essential("uploads", d.uploads.Run))
 	g.Go(d.readCacheSweeper())
+	d.startKeyReports(g)
 	g.Go(worker.Loop("shard-index", d.shardIndex.Run).After(d.node.Ready()))
 	g.Go(worker.Loop("shard-conversions", d.shardBuilder().Run).After(d.node.Ready()))
 	g.Start("GC guards", d.gc.Run)

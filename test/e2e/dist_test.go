@@ -120,8 +120,8 @@ func TestDistributionSite(t *testing.T) {
 	if old, err := publisher.rest.Allocation(t.Context(), first.Root); err != nil || time.Until(old.ExpireAt).Round(time.Hour) != 48*time.Hour {
 		t.Errorf("the first root should expire in two days: %+v, %v", old, err)
 	}
-	if _, problems, err := other.ctl(time.Minute, "dist", "publish", "--unsigned", writeRelease(t, "v0.3.0")); err == nil || !strings.Contains(problems, "does not have that key") {
-		t.Errorf("publishing through a peer without the IPNS key: %v, %s", err, problems)
+	if owned, err := other.rest.OwnedName(t.Context(), first.Name); err != nil {
+		t.Errorf("the cluster does not own the site's name: %+v, %v", owned, err)
 	}
 
 	fetchWithKubo(t, other, ctl, "/ipfs/"+first.Root.String(), "v0.1.0")

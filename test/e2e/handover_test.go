@@ -32,7 +32,7 @@ func TestNodePinsAfterTakeover(t *testing.T) {
 		waitStatus(t, former, root, api.StatusPinned)
 		roots = append(roots, root)
 	}
-	response, err := http.Post(fmt.Sprintf("http://127.0.0.1:%d/api/v0/key/gen?arg=site", former.ports.proxy), "", nil)
+	response, err := http.Post(fmt.Sprintf("http://127.0.0.1:%d/api/v0/key/gen?local=true&arg=site", former.ports.proxy), "", nil)
 	if err != nil || response.Body.Close() != nil || response.StatusCode != http.StatusOK {
 		t.Fatalf("key gen: %v %v", response, err)
 	}
@@ -66,10 +66,14 @@ func TestNodePinsAfterTakeover(t *testing.T) {
 		t.Errorf("an import would bring the unpinned pin back:\n%s", out)
 	}
 	_, warnings, err := first.ctl(time.Minute, "peers", "drain", heir.id.String())
-	left, leaveErr := heir.service("leave")
-	for _, want := range []string{"IPNS keys (1: site)", "pins of its own (1)"} {
-		if err != nil || leaveErr != nil || !strings.Contains(warnings, want) || !strings.Contains(left, want) {
-			t.Errorf("no warning of %q: drain: %v\n%s\nleave: %v\n%s", want, err, warnings, leaveErr, left)
-		}
+	if err != nil || !strings.Contains(warnings, "IPNS keys (1: site)") || !strings.Contains(warnings, "pins of its own (1)") {
+		t.Errorf("drain: %v\n%s", err, warnings)
+	}
+	if out, err := heir.service("leave"); err == nil || !strings.Contains(out, "the last copy of these IPNS keys: site") {
+		t.Fatalf("leave with a key: %v\n%s", err, out)
+	}
+	first.mustCtl(time.Minute, "name", "adopt", "--peer", heir.id.String(), "site")
+	if out, err := heir.service("leave"); err != nil || !strings.Contains(out, "pins of its own (1)") {
+		t.Errorf("leave: %v\n%s", err, out)
 	}
 }

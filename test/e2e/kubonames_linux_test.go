@@ -17,8 +17,7 @@ func TestKuboNamesOutliveTheirPeer(t *testing.T) {
 	}
 	blog, carolsSite := carol.Run("ipfs", "key", "gen", "blog"), carol.Shell(release("v1.0.0"))
 
-	// An administrator gets a node key by default.
-	site := "/ipns/" + d.Admin.Run("ipfs", "key", "gen", "dist-releases")
+	site := "/ipns/" + d.Admin.Run("ipfs", "key", "gen", "--local", "dist-releases")
 	if got := d.Admin.Shell("CLUSTER_TOKEN=" + token("default", "read,add,pin,unpin,node") + " " + release("v1.0.0")); got != site {
 		t.Fatalf("the site is %s, want %s", got, site)
 	}
@@ -27,10 +26,10 @@ func TestKuboNamesOutliveTheirPeer(t *testing.T) {
 	}
 	d.Admin.Run("cluster-ctl", "name", "adopt", "--peer", first.Name, "dist-releases")
 
-	prepared := "/ipns/" + d.Admin.Run("ipfs", "key", "gen", "--local=false", "dist-prepared")
+	prepared := "/ipns/" + d.Admin.Run("ipfs", "key", "gen", "dist-prepared")
 
 	for _, peer := range d.Peers {
-		d.Admin.Run("curl", "-fsS", "-X", "POST", "http://"+peer.IP+":9095/api/v0/key/gen?arg=twin")
+		d.Admin.Run("curl", "-fsS", "-X", "POST", "http://"+peer.IP+":9095/api/v0/key/gen?local=true&arg=twin")
 	}
 	d.Admin.Shell(`[ $(for _ in 1 2 3; do echo text | ipfs key sign --key twin; done | grep -o 'k51[0-9a-z]*' | sort -u | wc -l) = 1 ]`)
 

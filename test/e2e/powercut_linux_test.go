@@ -132,9 +132,9 @@ func TestPowerCutAfterWrites(t *testing.T) {
 		t.Fatalf("sync: %v: %s", err, out)
 	}
 
-	p.proxiedMatch("key/gen?arg=first", "", `k51\w+`)
+	p.proxiedMatch("key/gen?local=true&arg=first", "", `k51\w+`)
 	renamed := p.proxiedMatch("key/rename?arg=first&arg=site", "", `k51\w+`)
-	imported := p.proxiedMatch("key/import?arg=imported", string(newIPNSKey(t)), `k51\w+`)
+	imported := p.proxiedMatch("key/import?local=true&arg=imported", string(newIPNSKey(t)), `k51\w+`)
 	p.proxiedMatch("name/publish?key=site&arg=/ipfs/bafkqaaa", "", renamed)
 	large := p.proxiedMatch("block/put", strings.Repeat("a block for a pack file ", 10_000), `bafk\w+`)
 	p.cutPower()
@@ -187,7 +187,7 @@ func TestEmptyRepositoryFiles(t *testing.T) {
 	}
 	p.startReady()
 	p.proxiedMatch("cat?offline=true&arg="+root, "", "kept content")
-	p.proxiedMatch("key/gen?arg=site", "", `k51\w+`)
+	p.proxiedMatch("key/gen?local=true&arg=site", "", `k51\w+`)
 }
 
 // After several small syncs the logs overwrite zeros, without a commit of the file system's journal.

@@ -39,8 +39,8 @@ func TestNameOnSeveralPeers(t *testing.T) {
 		resolves(fmt.Sprint(site, " version ", version), result.Name, "/ipfs/"+result.Root.String())
 		return result
 	}
-	ipfs(a, "key", "import", "dist-shared", keyFile)
-	ipfs(b, "key", "import", "dist-shared", keyFile)
+	ipfs(a, "key", "import", "--local", "dist-shared", keyFile)
+	ipfs(b, "key", "import", "--local", "dist-shared", keyFile)
 	var last distResult
 	for version, through := range []*fixture.Machine{a.Machine, b.Machine, b.Machine, a.Machine, d.Admin.Machine} {
 		last = publish(through, "shared", version)

@@ -31,21 +31,17 @@ func (u *update) readOwnedName(ctx context.Context) (api.Name, error) {
 	return api.Name{Key: name.Label, Name: api.Path(name.Name), Path: name.Path}, err
 }
 
-// createName creates the key of a site: in the node if the caller may, so that every token with the scope
-// node can publish the site, and otherwise in the cluster.
+// createName creates the key of a site in the cluster, or in the node if the caller may create only that.
 func (u *update) createName(ctx context.Context) (api.Name, error) {
-	name, nodeErr := u.Cluster.PublishName(ctx, u.options.IPNSKey, api.NameUpdate{})
-	if api.CodeOf(nodeErr) != api.CodeForbidden || u.Names == nil {
-		return name, nodeErr
+	if u.Names != nil {
+		_, err := u.Names.CreateOwnedName(ctx, u.label())
+		if code := api.CodeOf(err); err == nil || code == api.CodeConflict { // a concurrent publisher may have been first
+			return u.readOwnedName(ctx)
+		} else if code != api.CodeForbidden && code != api.CodeUnsupported {
+			return api.Name{}, err
+		}
 	}
-	_, err := u.Names.CreateOwnedName(ctx, u.label())
-	switch code := api.CodeOf(err); {
-	case err == nil || code == api.CodeConflict: // a concurrent publisher may have been first
-		return u.readOwnedName(ctx)
-	case code == api.CodeUnsupported:
-		return api.Name{}, nodeErr
-	}
-	return api.Name{}, err
+	return u.Cluster.PublishName(ctx, u.options.IPNSKey, api.NameUpdate{})
 }
 
 // pointOwnedName updates a name of the cluster. The site pins its roots itself, for Options.KeepOld.

@@ -51,8 +51,16 @@ func TestNameOfACustomersNewSite(t *testing.T) {
 	}
 }
 
+func TestClusterOwnsTheNameOfAnAdministratorsNewSite(t *testing.T) {
+	site := newStore().site(nil)
+	site.Names = &fakeOwned{}
+	if got, err := site.Publish(t.Context(), toolRelease(t, "v1.0.0", ""), testOptions); err != nil || got.Name != fakeOwnedName {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
 func TestSiteKeepsTheNameOfItsNodeKey(t *testing.T) {
-	s, owned := newStore(), &fakeOwned{}
+	s, owned := newStore(), &fakeOwned{refusal: api.Errorf(api.CodeForbidden, "the token lacks the scope name")}
 	site := s.site(nil)
 	site.Names = owned
 	publish := func(version string, target *api.Path) {

@@ -14,6 +14,7 @@ type Owned interface {
 	// Enabled catches up with the leader, if there is one, and reports whether the cluster can own names.
 	Enabled(ctx context.Context) bool
 	Get(ctx context.Context, label string) (api.OwnedName, error)
+	Create(ctx context.Context, label string) (api.OwnedName, error)
 	Import(ctx context.Context, request api.NameImport) (api.OwnedName, error)
 	Publish(ctx context.Context, request api.NamePublish) (api.OwnedName, error)
 }
@@ -47,9 +48,22 @@ func (c Combined) Name(ctx context.Context, key string) (api.Name, error) {
 	return name, err
 }
 
-// PublishName is like Service.PublishName. It creates a missing key in the node.
+// mayOwn reports whether the caller could use a key if the cluster owned it.
+func (c Combined) mayOwn(ctx context.Context, key string) bool {
+	return caller.Of(ctx).May(api.ScopeName) && api.ValidateNameLabel(key) == nil && c.Owned.Enabled(ctx)
+}
+
+// PublishName is like Service.PublishName. It creates a missing key in the cluster, or else in the node.
 func (c Combined) PublishName(ctx context.Context, key string, update api.NameUpdate) (api.Name, error) {
 	name, isOwned, err := c.find(ctx, key)
+	if errors.Is(err, api.ErrNotFound) && update.Previous == "" && update.Name == "" && c.mayOwn(ctx, key) {
+		if _, err = c.Owned.Create(ctx, key); err != nil && !errors.Is(err, api.ErrConflict) { // another request may have been first
+			return api.Name{}, err
+		}
+		if name, isOwned, err = c.find(ctx, key); err != nil {
+			return api.Name{}, err
+		}
+	}
 	switch {
 	case err != nil && !errors.Is(err, api.ErrNotFound):
 		return api.Name{}, err

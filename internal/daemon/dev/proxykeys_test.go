@@ -61,6 +61,10 @@ func TestKeysThroughTheProxy(t *testing.T) {
 		testKeysOfSubstitute(t, as(t, peers[1], "default", api.ScopeNode), connectAs(t, peers[1], api.Token{}), path)
 	})
 	t.Run("pinset", func(t *testing.T) { testPinsetKey(t, as(t, peers[1], "b", api.ScopeName)) })
+	t.Run("administrator", func(t *testing.T) { testKeysOfAdministrator(t, connectAs(t, peers[0], api.Token{}), root) })
+	t.Run("removal", func(t *testing.T) { // removes the second peer
+		testRemovalWithLastKey(t, connectAs(t, peers[0], api.Token{}), connectAs(t, peers[1], api.Token{}))
+	})
 }
 
 // testKeysLikeKubo runs the same commands with a key in the node and then in the cluster.
@@ -99,7 +103,7 @@ func testKeysLikeKubo(t *testing.T, node, admin tenant, path string) {
 		}
 	}
 	admin.kuboMatch("key/gen?arg=my+site&local=false", "invalid label")
-	id := admin.kuboMatch("key/gen?arg=plain", keyIDPattern) // a node key by default
+	id := admin.kuboMatch("key/gen?arg=plain&local=true", keyIDPattern)
 	node.kuboMatch("name/publish?key=plain&arg="+path, id)
 	node.kuboMatch("key/rm?arg=plain", id)
 
@@ -109,6 +113,36 @@ func testKeysLikeKubo(t *testing.T, node, admin tenant, path string) {
 	admin.kuboMatch("key/rm?arg=both", id)
 	node.kuboMatch("key/ls?encoding=text", "^200 self\n$")
 	must(admin.OwnedName(t.Context(), "both"))(t)
+}
+
+func testKeysOfAdministrator(t *testing.T, admin tenant, root api.Cid) {
+	key, _, _ := crypto.GenerateEd25519Key(rand.Reader)
+	for label, name := range map[string]string{
+		"generated": "/ipns/" + admin.kuboMatch("key/gen?arg=generated", keyIDPattern),
+		"imported":  "/ipns/" + admin.kuboMatch("key/import?arg=imported", keyIDPattern, string(must(crypto.MarshalPrivateKey(key))(t))),
+		"posted":    string(must(admin.PublishName(t.Context(), "posted", api.NameUpdate{Cid: root}))(t).Name),
+	} {
+		if owned, err := admin.OwnedName(t.Context(), label); err != nil || owned.Name != name {
+			t.Errorf("the cluster has %+v for the key %s: %v", owned, label, err)
+		}
+	}
+}
+
+// testRemovalWithLastKey removes a peer that has the node keys operator and twin.
+func testRemovalWithLastKey(t *testing.T, staying, leaving tenant) {
+	ctx, id := t.Context(), must(leaving.ID(t.Context()))(t).ID
+	key, _, _ := crypto.GenerateEd25519Key(rand.Reader)
+	file := string(must(crypto.MarshalPrivateKey(key))(t))
+	staying.kuboMatch("key/import?local=true&arg=shared", keyIDPattern, file)
+	leaving.kuboMatch("key/import?local=true&arg=copy", keyIDPattern, file)
+	staying.kuboMatch("key/gen?local=true&arg=twin", keyIDPattern) // another key with that label
+	leaving.kuboMatch("key/rm?arg=operator", "^200")
+	eventually(t, "the drain is done", func() bool { return must(staying.Drain(ctx, api.DrainRequest{Peer: id, Begin: true}))(t).Done })
+	if err := staying.RemovePeer(ctx, api.RemoveRequest{Peer: id}); api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), ": twin.") {
+		t.Fatalf("with the last copy of a key: %v", err)
+	}
+	must(staying.AdoptName(ctx, api.NameAdoption{Peer: id, Label: "adopted", Key: "twin"}))(t)
+	must(0, staying.RemovePeer(ctx, api.RemoveRequest{Peer: id}))(t)
 }
 
 func testKeysOfCustomers(t *testing.T, a, b tenant, path string) {

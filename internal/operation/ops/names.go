@@ -24,9 +24,9 @@ type NameRequest struct {
 // PublishName updates an IPNS name.
 var PublishName = operation.Op[NameRequest, api.Name]{
 	Method: "POST", Path: "/names/{key}", Scope: api.ScopeNode,
-	Summary: "Points the IPNS name of a key of this peer's IPFS node to a CID, and creates the key if there is none. " +
-		"The peer renews the record. The key is not copied to other peers, and the content is not pinned. " +
-		"An owned name is used as by `GET`.",
+	Summary: "Points the IPNS name of a key of this peer's IPFS node to a CID, and does not pin the content. " +
+		"An owned name is used as by `GET`. If there is no key, it creates an owned name, or, for a token without the scope `name`, " +
+		"a key that only this peer has.",
 	Errors: []api.Code{api.CodeNotFound, api.CodeConflict},
 	Strict: true,
 	Params: param.List[NameRequest]{

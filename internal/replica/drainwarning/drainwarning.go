@@ -115,9 +115,9 @@ func (c Checker) nodeWarnings(ctx context.Context) (warnings []string) {
 	}
 	if n := len(keys); n > 0 {
 		warnings = append(warnings, fmt.Sprintf(
-			"the peer's IPNS keys (%d: %s) are not moved, and their names expire unless the cluster or another peer has the key; "+
-				"run 'cluster-ctl name adopt --peer %s KEY' before it is removed, or keep its data directory",
-			n, strings.Join(keys[:min(n, 10)], ", "), c.Self))
+			"the peer's IPNS keys (%d: %s) are not moved, and one that neither the cluster nor another peer has stops the removal; "+
+				"run 'cluster-ctl name adopt --peer %s KEY' first",
+			n, strings.Join(keys[:min(n, maxKeysInError)], ", "), c.Self))
 	}
 	warnings = append(warnings, c.filesWarnings(ctx, node)...)
 	count, err := c.countNodePins(ctx)
