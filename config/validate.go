@@ -35,7 +35,7 @@ func (p *problems) check(key string, err error) { p.addIf(err != nil, "%s: %w", 
 func (c Config) Validate() []error {
 	return slices.Concat(c.validateAddresses(), c.validatePlacement(), c.validateExternalNode(), c.validateNetwork(),
 		c.validateRanges(), c.validateAccess(), c.validateAuth(), c.validateTracing(), c.validateWebhooks(), c.validateProxies(), c.validateFollow(),
-		c.validateMayDiffer(), c.validateSources())
+		c.validateMayDiffer(), c.validateSources(), c.validatePaths())
 }
 
 func (c Config) validateAddresses() (p problems) {
