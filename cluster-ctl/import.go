@@ -40,7 +40,6 @@ func importPinsCommand(p *program) *cli.Command {
 			&cli.StringFlag{Name: "from", Usage: "`URL` of a Kubo RPC API or a pinning service, or a file in any format that 'pin add --from' reads"},
 			partFlag(),
 			&cli.StringFlag{Name: "from-token", EnvVars: []string{"CLUSTER_IMPORT_TOKEN"}, Usage: "access `TOKEN` for the --from URL"},
-			&cli.BoolFlag{Name: "include-failed", Usage: "also import pins that the pinning service reports as failed"},
 			&cli.BoolFlag{Name: "from-node", Usage: "import the pre-existing pins of the contacted peer's IPFS node"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only list what would be pinned; with --enc json, as input for 'cluster-ctl pin add --from'. " +
 				"Exits with 2 if the cluster would refuse a pin, or if every entry is invalid"},
@@ -115,7 +114,7 @@ type importFailure struct {
 // fromURL opens a Kubo node or a pinning service as the source. It rejects the contacted peer's own
 // node, which may be external: each import would find the pins that the previous one created.
 func (r *importRun) fromURL(c *cli.Context) (err error) {
-	options := source.Options{Token: c.String("from-token"), IncludeFailed: c.Bool("include-failed"),
+	options := source.Options{Token: c.String("from-token"),
 		Notify: func(text string) { r.Notef("note: %s", show.Sentence(text)) }}
 	if r.pins, err = source.OpenWith(c.Context, c.String("from"), options); err != nil || r.pins.Node == "" {
 		return err

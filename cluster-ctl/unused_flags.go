@@ -31,7 +31,7 @@ func (p *program) warnOfUnusedImportFlags(c *cli.Context) {
 		p.warnOfUnused(c, "without a file", "part")
 	}
 	if file || c.Bool("from-node") {
-		p.warnOfUnused(c, "without a URL", "from-token", "include-failed")
+		p.warnOfUnused(c, "without a URL", "from-token")
 	}
 }
 

@@ -33,7 +33,7 @@ func TestFlagsThatAnotherVoids(t *testing.T) {
 		"peers ls --interval 1s":                                 "without --watch: --interval",
 		"pin add --from - --no-status":                           "with --from: --no-status",
 		"get --format car --preserve-permissions " + id:          "on an archive: --preserve-permissions",
-		"import-pins --from - --include-failed --from-token t":   "without a URL: --from-token, --include-failed",
+		"import-pins --from - --from-token t":                    "without a URL: --from-token",
 		"import-pins --from-node --part":                         "without a file: --part",
 		"peers rm --force --warnings-only " + peerID:             "with --warnings-only: --force",
 		"backup ls --cache-dir c --target b --s3-cacert f":       "on a directory: --s3-cacert",

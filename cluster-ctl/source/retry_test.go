@@ -53,26 +53,30 @@ func TestStalledBody(t *testing.T) {
 	})
 }
 
-func TestFailedPins(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.Contains(r.FormValue("status"), "failed") {
-			fmt.Fprint(w, `{"count":1,"results":[{"requestid":"1","status":"failed","pin":{"cid":"bafkqaaa"}}]}`)
-		} else {
-			fmt.Fprint(w, `{"count":0,"results":null}`)
-		}
-	}))
-	defer server.Close()
-	for _, include := range []bool{false, true} {
+// IPFS Cluster calls a pin failed as soon as one of its peers has an error with it.
+func TestFailedPinsAreImported(t *testing.T) {
+	for _, knowsFailed := range []bool{true, false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch status := r.FormValue("status"); {
+			case strings.Contains(status, "failed") && !knowsFailed:
+				http.Error(w, "unknown status", http.StatusBadRequest)
+			case strings.Contains(status, "failed"):
+				fmt.Fprint(w, `{"count":1,"results":[{"requestid":"1","status":"failed","pin":{"cid":"bafkqaaa"}}]}`)
+			default:
+				fmt.Fprint(w, `{"count":0,"results":null}`)
+			}
+		}))
+		defer server.Close()
 		pins, notes := 0, ""
-		s, err := OpenWith(t.Context(), server.URL, Options{IncludeFailed: include, Notify: func(text string) { notes += text }})
+		s, err := OpenWith(t.Context(), server.URL, Options{Notify: func(text string) { notes += text }})
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, err = range s.Pins {
 			pins++
 		}
-		if err != nil || (pins == 1) != include || strings.Contains(notes, "--include-failed") == include {
-			t.Errorf("include %v: %d pins, notes %q, error %v", include, pins, notes, err)
+		if err != nil || (pins == 1) != knowsFailed || strings.Contains(notes, "failed") != knowsFailed {
+			t.Errorf("the service knows the status: %v; %d pins, notes %q, error %v", knowsFailed, pins, notes, err)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
+// statusFailed does not mean that the content is gone: IPFS Cluster calls a pin failed as soon as one of its peers has an error with it.
 const statusFailed = "failed"
 
 // page is a response of GET /pins.
@@ -105,17 +106,11 @@ func (r request) toPin(local bool) Pin {
 }
 
 // service is a pinning service whose pins are read.
-type service struct {
-	server
-	includeFailed bool
-}
+type service struct{ server }
 
 func openService(ctx context.Context, s service) (Source, error) {
 	// List the statuses in lifecycle order, so that a pin that advances between two listings is not missed.
-	statuses := []string{"queued", "pinning", "pinned"}
-	if s.includeFailed {
-		statuses = append(statuses, statusFailed)
-	}
+	statuses := []string{"queued", "pinning", "pinned", statusFailed}
 	filters := []string{strings.Join(statuses, ",")}
 	first, err := s.page(ctx, url.Values{"status": filters, "limit": {"1"}})
 	if err != nil && !rejected(err) {
@@ -153,33 +148,27 @@ func (s service) page(ctx context.Context, query url.Values) (page, error) {
 func (s service) pins(ctx context.Context, filters []string) iter.Seq2[Pin, error] {
 	return func(yield func(Pin, error) bool) {
 		var problems []error
+		failed := 0
 		for _, filter := range filters {
 			l := listing{service: s, status: filter, limit: pageSize, seen: map[string]bool{}, yield: func(r request) bool {
-				return r.Status == statusFailed && !s.includeFailed || yield(r.toPin(s.local()), nil)
+				if r.Status == statusFailed {
+					failed++
+				}
+				return yield(r.toPin(s.local()), nil)
 			}}
 			err := l.run(ctx)
 			if errors.Is(err, errStopped) {
 				return
 			}
-			problems = append(problems, err)
+			if lacksStatus := filter == statusFailed && rejected(err) && len(l.seen) == 0; !lacksStatus {
+				problems = append(problems, err)
+			}
+		}
+		if failed > 0 {
+			s.notify(fmt.Sprintf("the service calls %d of its pins failed; they are imported too, and 'cluster-ctl status' shows whether their content arrives", failed))
 		}
 		if err := errors.Join(problems...); err != nil {
 			yield(Pin{}, fmt.Errorf("list the pins: %w", err))
-		} else if !s.includeFailed {
-			s.reportFailed(ctx)
 		}
-	}
-}
-
-// reportFailed notifies the user if failed pins were skipped. IPFS Cluster calls a pin failed as
-// soon as one of its peers has an error with it.
-func (s service) reportFailed(ctx context.Context) {
-	var p page
-	err := s.retry(ctx, transient, func() (err error) {
-		p, err = s.page(ctx, url.Values{"status": {statusFailed}, "limit": {"1"}})
-		return err
-	})
-	if err == nil && len(p.Results) > 0 && p.Results[0].Status == statusFailed {
-		s.notify("pins with the status failed were skipped; use --include-failed to import them")
 	}
 }

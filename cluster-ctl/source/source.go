@@ -49,8 +49,6 @@ type Source struct {
 type Options struct {
 	// Token is the access token of a pinning service, or one from Kubo's API.Authorizations.
 	Token string
-	// IncludeFailed also lists the pins that a pinning service calls failed.
-	IncludeFailed bool
 	// Notify receives notes for the user, such as a wait before a retry. It may be nil.
 	Notify func(text string)
 }
@@ -85,7 +83,7 @@ func OpenWith(ctx context.Context, address string, options Options) (Source, err
 		if found, notKubo = openKubo(ctx, s); notKubo == nil {
 			return nil
 		}
-		found, notService = openService(ctx, service{s, options.IncludeFailed})
+		found, notService = openService(ctx, service{s})
 		if statusOf(notService) == http.StatusNotFound && statusOf(notKubo) == http.StatusTooManyRequests {
 			return notKubo
 		}
