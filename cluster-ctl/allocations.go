@@ -2,13 +2,13 @@ package main
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
 
@@ -207,18 +207,17 @@ func readFields(name string, in io.Reader, read func(words []string) error) erro
 	}
 	scanner := bufio.NewScanner(textfile.NewReader(in))
 	number := 1
-	for ; scanner.Scan(); number++ {
+	for ; scanner.Scan() && scanner.Err() == nil; number++ { // after an error, the scanner yields the beginning of a line
 		text, _, _ := strings.Cut(scanner.Text(), "#")
-		if !utf8.ValidString(text) {
-			return usagef("%s: line %d: the text is not UTF-8, perhaps Windows-1252; save the file as UTF-8", name, number)
-		}
 		if words := strings.Fields(text); len(words) > 0 {
 			if err := read(words); err != nil {
 				return usagef("%s: line %d: %v", name, number, err)
 			}
 		}
 	}
-	if err := scanner.Err(); err != nil {
+	if err := scanner.Err(); errors.Is(err, textfile.ErrNotUTF8) {
+		return usagef("%s: %v", name, err)
+	} else if err != nil {
 		return usagef("%s: line %d: %v", name, number, err)
 	}
 	return nil

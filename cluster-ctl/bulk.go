@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
 
@@ -291,11 +292,15 @@ func (p *program) openList(c *cli.Context, unpinning bool) (*listFile, error) {
 		}
 		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
 			f.size = info.Size()
+			if _, err := io.Copy(io.Discard, textfile.NewReader(io.NewSectionReader(file, 0, f.size))); errors.Is(err, textfile.ErrNotUTF8) {
+				return nil, errors.Join(usagef("%s: %v", path, err), file.Close()) // before any of its lines is applied
+			}
 		}
 		f.ReadCloser, f.name = file, path
 	}
-	namespace, _ := p.reportedNamespace(c) // only for a warning
-	f.pins = pinlist.NewReader(f, pinlist.Options{Part: c.Bool("part"), Now: p.now(c), Namespace: namespace, Unpinning: unpinning})
+	namespace, _ := p.reportedNamespace(c) // if it is unknown, entries that name one are refused
+	f.pins = pinlist.NewReader(f, pinlist.Options{Part: c.Bool("part"), Now: p.now(c), Namespace: namespace,
+		FromAnyNamespace: c.String("namespace") != "", Unpinning: unpinning})
 	return f, nil
 }
 

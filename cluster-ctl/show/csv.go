@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"strconv"
-	"strings"
 	"time"
-	"unicode"
+
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // Field is a column of CSV output. Scripts rely on the names and the order, so add new fields at the end.
@@ -34,7 +33,7 @@ func writeCSV[T any](w io.Writer, items iter.Seq2[T, error], fields []Field[T], 
 			return err
 		}
 		for i, f := range fields {
-			record[i] = csvCell(f.Value(item))
+			record[i] = syntax.EscapeCell(f.Value(item))
 		}
 		if written = true; out.Write(record) != nil {
 			break
@@ -48,25 +47,6 @@ func writeCSV[T any](w io.Writer, items iter.Seq2[T, error], fields []Field[T], 
 		return fmt.Errorf("write result: %w", err)
 	}
 	return nil
-}
-
-// csvCell escapes the characters that control a terminal, except newlines and tabs. It puts an apostrophe
-// before text that a spreadsheet would evaluate as a formula.
-func csvCell(s string) string {
-	var safe strings.Builder
-	for _, r := range s {
-		if r != '\n' && r != '\t' && (unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)) {
-			safe.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
-		} else {
-			safe.WriteRune(r)
-		}
-	}
-	s = safe.String()
-	negativeNumber := len(s) > 1 && s[0] == '-' && strings.Trim(s[1:], "0123456789.") == ""
-	if !negativeNumber && strings.IndexAny(strings.TrimLeftFunc(s, unicode.IsSpace), "=+-@＝＋－＠") == 0 || strings.HasPrefix(s, "\t") {
-		return "'" + s
-	}
-	return s
 }
 
 // Number formats an integer for CSV.

@@ -14,8 +14,9 @@ func twoFields() Listing[string] {
 func TestCSVCells(t *testing.T) {
 	for text, want := range map[string]string{
 		"plain": "plain", "a,\"b\"\nc": "a,\"b\"\nc", "日本\u3000語": "日本\u3000語", "a=b": "a=b", "-1": "-1", "-0.25": "-0.25",
-		"=1+1": "'=1+1", "+1": "'+1", "-1+1": "'-1+1", "-": "'-", "@SUM(A1)": "'@SUM(A1)", " =1": "' =1", "\n=1": "'\n=1", "\tx": "'\tx",
-		"＝1": "'＝1", "\r=1": `\r=1`, "\x1b[2J\u009b\u202e": `\x1b[2J\u009b\u202e`,
+		"=1+1": "'=1+1", "+1": "'+1", "-1+1": "'-1+1", "-": "'-", "@SUM(A1)": "'@SUM(A1)",
+		" =1": `'" =1"`, "\n=1": `'"\n=1"`, "\tx": `'"\tx"`, "'tis": "'tis", "'=1": `'"'=1"`,
+		"＝1": "'＝1", "\r=1": `'"\r=1"`, "\x1b[2J\u009b\u202e": `'"\x1b[2J\u009b\u202e"`,
 	} {
 		var out strings.Builder
 		if err := List(&Screen{Out: &out, CSV: true}, Values(text), twoFields()); err != nil {

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/dustin/go-humanize"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pinset/filename"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -63,26 +63,39 @@ func pinOptions(p api.Pin) string {
 		labelled("spread by ", strings.Join(p.SpreadBy, ",")))...)
 }
 
-// pinFields has the names that 'pin add --from' reads, where it has one.
+// pinFields has every stored option, in a form that 'pin add --from' reads.
 func pinFields() []Field[api.Pin] {
+	request := func(p api.Pin) api.PinOptions { return p.Sharding.Request(p.PinOptions) }
 	return []Field[api.Pin]{
 		{"cid", func(p api.Pin) string { return p.Cid.String() }},
 		{"name", func(p api.Pin) string { return p.Name }},
 		{"namespace", func(p api.Pin) string { return namespaceName(p.Namespace) }},
 		{"mode", func(p api.Pin) string { return string(cmp.Or(p.Mode, api.ModeRecursive)) }},
 		{"replication_factor_min", func(p api.Pin) string { return Number(p.ReplicationFactorMin) }},
-		{"replication_factor_max", func(p api.Pin) string { return Number(p.ReplicationFactorMax) }},
+		{"replication_factor_max", func(p api.Pin) string { return Number(request(p).ReplicationFactorMax) }},
 		{"allocations", func(p api.Pin) string { return joinPeers(p.Allocations, ",") }},
 		{"created", func(p api.Pin) string { return Timestamp(p.Timestamp) }},
-		{"expire_at", func(p api.Pin) string { return Timestamp(p.ExpireAt) }},
+		{"expire_at", func(p api.Pin) string { return exactTimestamp(p.ExpireAt) }},
 		{"protect", func(p api.Pin) string { return strconv.FormatBool(p.Protect) }},
 		{"priority", func(p api.Pin) string { return string(p.Priority) }},
 		{"max_size", func(p api.Pin) string { return limit(uint64(p.MaxSize)) }},
 		{"require", func(p api.Pin) string { return strings.Join(p.Require, ",") }},
 		{"avoid", func(p api.Pin) string { return strings.Join(p.Avoid, ",") }},
 		{"spread_by", func(p api.Pin) string { return strings.Join(p.SpreadBy, ",") }},
-		{"metadata", func(p api.Pin) string { return jsonObject(filename.Without(p.Metadata)) }},
+		{"metadata", func(p api.Pin) string { return jsonObject(p.Metadata) }},
+		{"origins", func(p api.Pin) string { return api.PinOptions{Origins: p.Origins}.Query().Get("origins") }},
+		{"shard", func(p api.Pin) string { return strconv.FormatBool(request(p).Shard) }},
+		{"shard_size", func(p api.Pin) string { return limit(request(p).ShardSize) }},
+		{"erasure", func(p api.Pin) string { return string(request(p).Erasure) }},
 	}
+}
+
+// exactTimestamp is Timestamp with the fraction of a second.
+func exactTimestamp(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format(time.RFC3339Nano)
 }
 
 // limit formats a limit for CSV, or returns "" for 0, which means no limit.

@@ -131,7 +131,7 @@ func mayBeList(name string) bool {
 		return true
 	}
 	defer file.Close()
-	sample, err := io.ReadAll(io.LimitReader(textfile.NewReader(file), sampleBytes))
+	sample, err := io.ReadAll(io.LimitReader(textfile.NewUncheckedReader(file), sampleBytes))
 	scratch := newRules()
 	for line := range strings.Lines(string(sample)) {
 		if fields := strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t\n\",;", r) }); len(fields) > 0 {

@@ -157,7 +157,7 @@ func (l *Lists) load() error {
 		if err != nil {
 			return err
 		}
-		data, err = io.ReadAll(textfile.NewReader(bytes.NewReader(data)))
+		data, err = io.ReadAll(textfile.NewUncheckedReader(bytes.NewReader(data)))
 		if errors.Is(err, textfile.ErrNotText) && !slices.Contains(l.paths, name) {
 			found.addUnusable(name, err)
 			continue

@@ -17,8 +17,6 @@ import (
 	"github.com/multiformats/go-multihash"
 	"golang.org/x/text/unicode/norm"
 	"gopkg.in/yaml.v3"
-
-	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
 // rules holds the rules of all files. The last matching rule wins.
@@ -204,23 +202,13 @@ func (r *rules) addItem(item string, v verdict) error {
 	}
 	path = strings.Trim(path, "/")
 	r.plain[key] = append(r.plain[key], rule{verdict: v, path: path, prefix: prefix})
-	if other := composed(path); other != path && !v.allow {
+	if other := norm.NFC.String(path); other != path && !v.allow {
 		r.plain[key] = append(r.plain[key], rule{verdict: v, path: other, prefix: prefix})
 	}
 	if strings.ContainsFunc(domain, func(c rune) bool { return c >= utf8.RuneSelf }) {
 		return fmt.Errorf("the domain in %.200q is not ASCII; write it as browsers send it, in its xn-- form", item)
 	}
 	return nil
-}
-
-// composed returns a path in UTF-8 and NFC. A path that is not UTF-8 is read as Windows-1252, if possible.
-func composed(path string) string {
-	if !utf8.ValidString(path) {
-		if decoded, err := textfile.FromWindows1252([]byte(path)); err == nil {
-			path = string(decoded)
-		}
-	}
-	return norm.NFC.String(path)
 }
 
 // addHashed adds a double-hashed rule, which does not reveal what it blocks. text is a base58
@@ -272,7 +260,7 @@ func (r *rules) find(s subject, path string) verdict {
 	found := r.lastMatch(s, path, true)
 	if path != "" {
 		// Accents have two encodings that look alike. Only denials apply to both, since they can name different files.
-		nfc := composed(path)
+		nfc := norm.NFC.String(path)
 		for _, form := range []string{nfc, norm.NFD.String(nfc)} {
 			if form == path {
 				continue
@@ -291,7 +279,7 @@ func (r *rules) find(s subject, path string) verdict {
 // findBelow returns a denied path below dir and its verdict, or no verdict. It sees only the rules that
 // name the subject: a double-hashed rule does not reveal its path.
 func (r *rules) findBelow(s subject, dir string) (string, verdict) {
-	nfc := composed(dir)
+	nfc := norm.NFC.String(dir)
 	for _, rule := range r.plain[s.key()] {
 		path := rule.path
 		if rule.prefix && (strings.HasPrefix(dir, path) || strings.HasPrefix(nfc, path)) {

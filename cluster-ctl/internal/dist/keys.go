@@ -128,7 +128,7 @@ func checkNotSecret(file node) error {
 	}
 	defer content.Close()
 	head, err := io.ReadAll(io.LimitReader(content, 1024))
-	text, _ := io.ReadAll(textfile.NewReader(bytes.NewReader(head))) // as ReadSecretKey reads it; other files need not be text
+	text, _ := io.ReadAll(textfile.NewUncheckedReader(bytes.NewReader(head))) // as ReadSecretKey reads it; other files need not be text
 	if secretKeyPattern.Match(head) || secretKeyPattern.Match(text) {
 		return errors.New("this is a secret key, which would be published; move it out of the directory")
 	}

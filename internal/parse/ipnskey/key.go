@@ -26,7 +26,7 @@ var indentation = regexp.MustCompile(`(?m)^[ \t]+`)
 // be plain base64 instead. Errors have code invalid, and quote nothing of data.
 func Parse(data []byte) (crypto.PrivKey, error) {
 	key, err := crypto.UnmarshalPrivateKey(data)
-	text, _ := io.ReadAll(io.LimitReader(textfile.NewReader(bytes.NewReader(data)), api.MaxNameKeyBytes)) // other formats have no PEM block
+	text, _ := io.ReadAll(io.LimitReader(textfile.NewUncheckedReader(bytes.NewReader(data)), api.MaxNameKeyBytes)) // other formats have no PEM block
 	if block, rest := pem.Decode(indentation.ReplaceAll(text, nil)); err != nil && block != nil {
 		if block.Type != "PRIVATE KEY" || bytes.Contains(rest, []byte("-----BEGIN")) {
 			return nil, api.Errorf(api.CodeInvalid, "the PEM file must have one unencrypted PRIVATE KEY; convert it with 'openssl pkey'")

@@ -73,12 +73,11 @@ func (c *cellSplitter) Read(p []byte) (int, error) {
 func (r *Reader) splitRow(line int, text string, delimiter byte) ([]string, error) {
 	var readErr, lineErr error
 	cells, err := r.cells.split(text, delimiter, func() (next []byte, _ error) {
-		number := r.line
 		if next, readErr = r.restOfLine(); readErr != nil {
 			return nil, readErr
 		}
-		if lineErr = tooLong(); next != nil {
-			next, lineErr = r.toUTF8(number, next)
+		if next == nil {
+			lineErr = tooLong()
 		}
 		return next, lineErr
 	})

@@ -44,26 +44,20 @@ func (r *Reader) skipUnpinned(key, value string) bool {
 
 // retryForeign handles an object that failed to parse with the error cause. If it has unknown keys, as
 // the file list of another service does, they mean what they would as the columns of a table.
-func (r *Reader) retryForeign(text []byte, cause error) (line api.BulkLine, _ error) {
+func (r *Reader) retryForeign(text []byte, cause error, inPage bool) (line api.BulkLine, _ error) {
 	var fields map[string]json.RawMessage
 	if _, _, duplicate := syntax.DuplicateKey(text); duplicate || json.Unmarshal(text, &fields) != nil {
 		return line, cause
 	}
 	flat := flatten(fields)
 	if flat == nil {
-		return r.readForeign(fields, cause, false)
+		return r.readForeign(fields, cause, false, inPage)
 	}
-	line, err := r.readForeign(flat, cause, true)
-	if err != nil {
-		if plain, err := r.readForeign(fields, cause, false); err == nil { // it warns that the nested values are ignored
-			return plain, nil
-		}
-	}
-	return line, err
+	return r.readForeign(flat, cause, true, inPage)
 }
 
 // readForeign returns cause for an object that has only our own keys, unless flatten has changed it.
-func (r *Reader) readForeign(fields object, cause error, flattened bool) (line api.BulkLine, _ error) {
+func (r *Reader) readForeign(fields object, cause error, flattened, inPage bool) (line api.BulkLine, _ error) {
 	own := maps.Clone(fields)
 	maps.DeleteFunc(own, func(key string, _ json.RawMessage) bool { return !isLineKey(key) })
 	t := table{header: slices.Sorted(maps.Keys(fields))}
@@ -89,6 +83,9 @@ func (r *Reader) readForeign(fields object, cause error, flattened bool) (line a
 			delete(own, key)
 			ignored = append(ignored, key)
 		}
+	}
+	if err := r.refuseUnknown("key", ignored); err != nil && !inPage {
+		return line, err
 	}
 	for _, key := range ignored {
 		r.warn("the key %.100q is ignored", key)

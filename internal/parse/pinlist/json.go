@@ -22,7 +22,7 @@ const (
 // Such a record is not an entry of the list.
 var ErrIncomplete = errors.New("the file is truncated or lines were removed; use --part if that is intended")
 
-// readValue returns the next JSON value as UTF-8, or nil if it queued an error for it.
+// readValue returns the next JSON value, or nil if it queued an error for it.
 func (r *Reader) readValue() ([]byte, error) {
 	line := r.line
 	text, err := r.value()
@@ -30,13 +30,8 @@ func (r *Reader) readValue() ([]byte, error) {
 		return nil, err
 	}
 	if text == nil {
-		err = tooLong()
-	} else {
-		text, err = r.toUTF8(line, text)
-	}
-	if err != nil {
 		r.countExported(line, nil)
-		r.fail(line, err)
+		r.fail(line, tooLong())
 	}
 	return text, nil
 }
@@ -55,13 +50,13 @@ func (r *Reader) readObject() error {
 		return err
 	}
 	if !r.takeOtherObject(line, text) {
-		r.takeEntry(line, text)
+		r.takeEntry(line, text, false)
 	}
 	return nil
 }
 
 // takeEntry queues the object of one pin.
-func (r *Reader) takeEntry(line int, text []byte) {
+func (r *Reader) takeEntry(line int, text []byte, inPage bool) {
 	r.countExported(line, text)
 	if bytes.Contains(text, []byte(`npinned"`)) || bytes.Contains(text, []byte(`UNPINNED"`)) {
 		fields := objectOf(text)
@@ -69,7 +64,7 @@ func (r *Reader) takeEntry(line int, text []byte) {
 			return
 		}
 	}
-	r.queue(Record{Line: line, JSON: text, from: r})
+	r.queue(Record{Line: line, JSON: text, from: r, inPage: inPage})
 }
 
 // takeOtherObject handles an object that is not one of our pins: the last line of a REST

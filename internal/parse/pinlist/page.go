@@ -53,7 +53,7 @@ func (r *Reader) takePage(line int, text []byte) bool {
 	if at < 0 {
 		return false
 	}
-	entries := r.takeList(line, text, fields[pageListKeys[at]])
+	entries := r.takeList(line, text, fields[pageListKeys[at]], true)
 	for _, key := range pageTotalKeys {
 		if total := -1; json.Unmarshal(fields[key], &total) == nil && total >= 0 {
 			r.pages.entries, r.pages.total = r.pages.entries+entries, max(r.pages.total, total)
@@ -74,14 +74,18 @@ func (r *Reader) takeCids(line int, text []byte) bool {
 		return false
 	}
 	for _, key := range others {
+		if !isDescriptive(key) && !slices.Contains(pageKeys, key) && !r.options.Unpinning {
+			r.fail(line, fmt.Errorf("the key %.100q beside %q sets no option; use a flag, or give each CID an object", key, keyCids))
+			return true
+		}
 		r.warn("the key %.100q is ignored", key)
 	}
-	r.takeList(line, text, list)
+	r.takeList(line, text, list, false)
 	return true
 }
 
 // takeList queues the entries of an array inside text, which begins in line, and returns their number.
-func (r *Reader) takeList(line int, text, list []byte) int {
+func (r *Reader) takeList(line int, text, list []byte, inPage bool) int {
 	var entries []json.RawMessage
 	_ = json.Unmarshal(list, &entries) // it is a valid array
 	offset := bytes.Index(text, list)
@@ -92,7 +96,7 @@ func (r *Reader) takeList(line int, text, list []byte) int {
 		if entry[0] == '"' {
 			r.takeString(line, entry)
 		} else {
-			r.takeEntry(line, entry)
+			r.takeEntry(line, entry, inPage)
 		}
 		line, list = line+bytes.Count(entry, []byte("\n")), list[start+len(entry):]
 	}

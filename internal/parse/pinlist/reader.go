@@ -3,13 +3,13 @@ package pinlist
 import (
 	"bufio"
 	"compress/gzip"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/maphash"
 	"io"
 	"slices"
 	"time"
-	"unicode/utf8"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
@@ -27,8 +27,10 @@ type Options struct {
 	Part bool
 	// Now is the reference time for relative values in a table, such as an expiry of 30d.
 	Now time.Time
-	// Namespace is that in which the entries are used, if it is known. An entry of another one causes a warning.
+	// Namespace is that in which the entries are used, if it is known. An entry of another one is refused.
 	Namespace string
+	// FromAnyNamespace accepts such entries, because the user has said in which namespace to use them.
+	FromAnyNamespace bool
 	// Unpinning says that the entries are to be removed, so those that another service has unpinned are not skipped.
 	Unpinning bool
 }
@@ -45,6 +47,8 @@ type Record struct {
 
 	pin  api.BulkLine // if the entry is not an object
 	from *Reader      // if it is one
+	// inPage is true in a page of a service's listing. The service may add keys, and none of them asks for anything.
+	inPage bool
 }
 
 // BulkLine returns the entry as a pin request. With an error, the result still has its CID if only
@@ -62,24 +66,36 @@ func (r *Record) BulkLine() (api.BulkLine, error) {
 		line, err = retryExportLine(r.JSON, err)
 	}
 	if err != nil && !line.Cid.Defined() {
-		line, err = r.from.retryForeign(r.JSON, err)
+		line, err = r.from.retryForeign(r.JSON, err, r.inPage)
 	}
 	if err == nil {
-		r.from.warnOfUnused(r.JSON)
+		if err := r.from.checkUnused(r.JSON); err != nil {
+			return api.BulkLine{}, err
+		}
 	}
 	return line, err
 }
 
-func (r *Reader) warnOfUnused(object []byte) {
+// checkUnused handles the keys that api.BulkLine accepts and ignores.
+func (r *Reader) checkUnused(object []byte) error {
 	for _, key := range ops.UnusedOfPinLine(object, r.options.Namespace) {
+		var err error
 		switch key {
 		case "confirm": // the caller may turn the entry into an unpin
 		case "namespace":
-			r.warn("the key %q is ignored: all entries apply to the namespace of this command, which --namespace or the token selects", key)
+			var entry struct{ Namespace json.RawMessage }
+			_ = json.Unmarshal(object, &entry) // it is valid
+			err = r.checkNamespace(cellOf(entry.Namespace))
 		default:
-			r.warn("the key %q is ignored", key)
+			if err = r.refuseUnknown("key", []string{key}); err == nil {
+				r.warn("the key %q is ignored", key)
+			}
+		}
+		if err != nil {
+			return err
 		}
 	}
+	return nil
 }
 
 // Object returns the entry as a JSON object.
@@ -109,7 +125,6 @@ type Reader struct {
 	exported int  // entries since an export began; 0: none is open
 	pages    pageCount
 	repeats  repeats
-	legacy   bool // a line was in Windows-1252
 }
 
 // NewReader returns a reader of in, which may have any encoding that textfile.NewReader accepts.
@@ -184,7 +199,7 @@ func (r *Reader) finish(err error) {
 		r.err = io.EOF
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader):
 		r.err = api.Errorf(api.CodeInvalid, "the compressed file is corrupt or truncated at line %d: %w", r.line, err)
-	case errors.Is(err, textfile.ErrNotText):
+	case errors.Is(err, textfile.ErrNotText), errors.Is(err, textfile.ErrNotUTF8):
 		r.err = api.Errorf(api.CodeInvalid, "%w", err)
 	case errors.Is(err, api.ErrInvalid):
 		r.err = err
@@ -228,17 +243,4 @@ func (r *Reader) warn(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); len(r.warnings) < maxWarnings && !slices.Contains(r.warnings, text) {
 		r.warnings = append(r.warnings, text)
 	}
-}
-
-// toUTF8 converts an entry in Windows-1252, in which Excel saves CSV by default.
-func (r *Reader) toUTF8(line int, text []byte) ([]byte, error) {
-	if utf8.Valid(text) {
-		return text, nil
-	}
-	text, err := textfile.FromWindows1252(text)
-	if err == nil && !r.legacy {
-		r.legacy = true
-		r.warn("line %d is not UTF-8; such lines are read as Windows-1252", line)
-	}
-	return text, err
 }

@@ -138,17 +138,22 @@ func TestFormats(t *testing.T) {
 	}
 }
 
-func TestOtherEncodings(t *testing.T) {
-	western, err := charmap.Windows1252.NewEncoder().String(expand("{\"cid\":\"$A\",\"name\":\"Café\"}\n$B,Zürich\n"))
+func TestOtherEncodingsAreRefused(t *testing.T) {
+	const refusal = "fatal: line 2: the text is not UTF-8; save the file as UTF-8"
+	for _, text := range []string{"$A\n$B,Poznań\n$A\n", "$A\n{\"cid\":\"$B\",\"name\":\"Poznań\"}", "$A\n/ipfs/$B/Poznań"} {
+		polish, err := charmap.Windows1250.NewEncoder().String(expand(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, saved := range []string{polish, "\ufeff" + polish, gzipped(t, polish)} {
+			check(t, saved, read(strings.NewReader(saved)), []string{`1 {"cid":"$A"}`, refusal})
+		}
+	}
+	unmarked, err := unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewEncoder().String(cidA)
 	if err != nil {
 		t.Fatal(err)
 	}
-	check(t, western, read(strings.NewReader(western)), []string{`1 {"cid":"$A","name":"Café"}`, `2 {"cid":"$B","name":"Zürich"}`, "warning: line 1 is not UTF-8"})
-	cyrillic, err := charmap.Windows1251.NewEncoder().String(expand("# отчет\n$A # отчет\n$B,отчет\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	check(t, cyrillic, read(strings.NewReader(cyrillic)), []string{`2 {"cid":"$A"}`, "3 error: the text is neither UTF-8 nor Windows-1252"})
+	check(t, unmarked, read(strings.NewReader(unmarked)), []string{"fatal: unsupported file format: the file is binary, or UTF-16 without a byte order mark"})
 }
 
 // The beginning of a path is another pin, which 'pin rm' must not get.

@@ -48,7 +48,7 @@ func TestListsOfOtherServices(t *testing.T) {
 		"keyvalues and two names": {`{"cid":"$A","fileName":"a","metadata":{"name":"b","keyvalues":{"list":[1]}}}`,
 			[]string{`1 {"cid":"$A","name":"a","metadata":{"list":"[1]","name":"b"}}`}},
 		"our metadata named keyvalues": {`{"cid":"$A","id":1,"metadata":{"keyvalues":"x"}}`, []string{`1 {"cid":"$A","metadata":{"keyvalues":"x"}}`}},
-		"keyvalues that we refuse":     {`{"cid":"$A","name":"a","keyvalues":{"k":"` + strings.Repeat("x", 20<<10) + `"}}`, []string{namedA}},
+		"keyvalues that we refuse":     {`{"cid":"$A","name":"a","keyvalues":{"k":"` + strings.Repeat("x", 20<<10) + `"}}`, []string{"1 error: the metadata has"}},
 		"Lighthouse": {"{\"data\": {\n \"fileList\": [\n  {\"fileName\": \"a\", \"cid\": \"$A\", \"encryption\": false},\n  {\"cid\": \"x\"}\n ],\n \"totalFiles\": 2}}",
 			[]string{`3 {"cid":"$A","name":"a"}`, `4 error: "x" is not a CID`}},
 		"Pinning Service API": {`{"count":1,"results":[` + pinStatus + `]}`, []string{describedA}},

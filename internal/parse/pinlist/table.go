@@ -1,6 +1,7 @@
 package pinlist
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // Accepted column names, normalized by columnKey, in groups of decreasing preference. A table uses
@@ -18,8 +20,7 @@ var (
 		{"cid", "cids", "contentid", "contentidentifier", "ipfscid", "rootcid", "pincid", "ipfspinhash", "ipfshash"},
 		{"cidv1"}, {"cidv0"}, {"hash"}, {"ipfspath"}, {"path"}, {"url", "gatewayurl", "link"}, {"root"},
 	}
-	nameColumns   = [][]string{{"name", "pinname"}, {"filename"}, {"title"}, {"label"}}
-	expiryColumns = []string{"expires", "expiresat", "expiry", "expirydate", "expiration", "expirationdate"}
+	nameColumns = [][]string{{"name", "pinname"}, {"filename"}, {"title"}, {"label"}}
 )
 
 // table describes a CSV or TSV table: its delimiter, and what each column of its header means.
@@ -28,14 +29,16 @@ type table struct {
 	header    []string
 	reference int // the column of the CID or path
 	kind      int // the column "type"; -1: none
+	namespace int // the column "namespace"; -1: none
 	options   []optionColumn
+	refusal   error // of a column; it waits for the first row, because the header may be only a title
 }
 
 // optionColumn is a column that sets an option of the pin.
 type optionColumn struct {
 	index int
 	param *api.Param
-	key   string // the KEY of a meta-KEY parameter
+	key   string // the KEY of a meta-KEY parameter; "" for a column with all metadata
 }
 
 // columnKey normalizes a column name: it keeps only letters and digits, in lower case.
@@ -95,7 +98,12 @@ func (r *Reader) takeHeader(line int, text string) (taken bool, _ error) {
 		r.warn("the column %.100q is only used to skip unpinned entries", ignored[at])
 		ignored = slices.Delete(ignored, at, at+1)
 	}
-	if len(ignored) > 0 {
+	if t.isOwnListing() {
+		ignored = slices.DeleteFunc(ignored, func(name string) bool { return slices.Contains(assignedColumns, name) })
+	}
+	if err := r.refuseUnknown("column", ignored); err != nil {
+		t.refusal = api.Errorf(api.CodeInvalid, "line %d: %w", line, err)
+	} else if len(ignored) > 0 {
 		r.warn("these columns are ignored: %.300q", strings.Join(ignored, ", "))
 	}
 	r.titles, r.table = nil, nil
@@ -108,23 +116,22 @@ func (r *Reader) takeHeader(line int, text string) (taken bool, _ error) {
 // mapColumns finds the option of each column, and returns the names of columns that have none.
 func (t *table) mapColumns() (ignored []string, _ error) {
 	t.kind = slices.IndexFunc(t.header, func(name string) bool { return columnKey(name) == "type" })
+	t.namespace = slices.IndexFunc(t.header, func(name string) bool { return columnKey(name) == "namespace" })
 	names := findColumns(t.header, nameColumns)
 	for i, name := range t.header {
 		column := optionColumn{index: i}
 		prefix, key, _ := strings.Cut(strings.Replace(name, "metadata.", "meta-", 1), "-")
 		switch {
-		case i == t.reference || i == t.kind || name == "" || name == keyUnpinned:
+		case i == t.reference || i == t.kind || i == t.namespace || name == "" || name == keyUnpinned:
 			continue
 		case prefix == "meta" && key != "":
 			column.param, column.key = findParam("metakey"), key
 		case slices.Contains(names, i):
 			column.param = findParam("name")
-		case slices.Contains(expiryColumns, columnKey(name)):
-			column.param = findParam("expireat")
 		default:
-			column.param = findParam(columnKey(name))
+			column.param = findParam(cmp.Or(synonyms[columnKey(name)], columnKey(name)))
 		}
-		if column.param == nil || column.param.Keyed() && column.key == "" {
+		if column.param == nil {
 			ignored = append(ignored, name)
 			continue
 		}
@@ -164,6 +171,9 @@ func (r *Reader) takeRow(line int, text string) error {
 		}
 		return fatal
 	}
+	if t.refusal != nil {
+		return t.refusal
+	}
 	if len(cells) > len(t.header) {
 		r.fail(line, fmt.Errorf("the row has %d cells and the header has %d; name every column, and put a cell that contains %q in quotes", len(cells), len(t.header), t.delimiter))
 		return nil
@@ -172,6 +182,10 @@ func (r *Reader) takeRow(line int, text string) error {
 		if r.skipUnpinned(t.header[i], value) {
 			return nil
 		}
+	}
+	if err := r.checkNamespace(cell(cells, t.namespace)); err != nil {
+		r.fail(line, err)
+		return nil
 	}
 	kind := strings.ToLower(cell(cells, t.kind))
 	if kind == "indirect" {
@@ -182,7 +196,7 @@ func (r *Reader) takeRow(line int, text string) error {
 		pin.Options.Mode = api.PinMode(kind)
 	}
 	for _, column := range t.options {
-		if err := column.read(&pin.Options, cell(cells, column.index), r.options.Now); err != nil {
+		if err := column.read(&pin.Options, syntax.UnescapeCell(cell(cells, column.index)), r.options.Now); err != nil {
 			r.queue(Record{Line: line, pin: pin, Err: api.Errorf(api.CodeInvalid, "column %q: %w", t.header[column.index], err)})
 			return nil
 		}
@@ -214,6 +228,9 @@ func (c optionColumn) read(options *api.PinOptions, text string, now time.Time) 
 	}
 	if text == "" || c.param.Kind == api.Switch && (text == "false" || text == "0") {
 		return nil
+	}
+	if c.param.Keyed() && c.key == "" {
+		return readMetadata(options, text)
 	}
 	if c.param.Kind == api.Time {
 		now = time.Time{} // accept a time in the past; as for JSON, the caller handles expired pins

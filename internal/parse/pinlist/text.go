@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/reported"
@@ -43,10 +42,6 @@ func (r *Reader) readText() error {
 	if r.table == nil && r.takeReference(line, string(trimmed)) {
 		return nil
 	}
-	if raw, err = r.toUTF8(line, raw); err != nil {
-		r.failUnlessTitle(line, err)
-		return nil
-	}
 	if r.table != nil {
 		return r.takeRow(line, string(raw))
 	}
@@ -61,7 +56,7 @@ func (r *Reader) takeReference(line int, text string) bool {
 		text = strings.TrimSpace(text)
 	}
 	id, path, err := api.ParsePath(text)
-	if err != nil || path != "" && (strings.Contains(text, "\t") || !utf8.ValidString(text)) {
+	if err != nil || path != "" && strings.Contains(text, "\t") {
 		return false
 	}
 	r.queue(Record{Line: line, Bare: true, pin: api.BulkLine{Cid: id, Path: path, Claim: api.RequestKey(text)}})

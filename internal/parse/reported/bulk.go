@@ -9,10 +9,14 @@ import (
 )
 
 // UnmarshalBulkLine is like line.UnmarshalJSON, and also accepts a pasted link as the line's CID or path.
-// What that method accepts keeps its meaning.
+// The pin_update of a listed pin, which has a timestamp, says where the pin came from, and asks for no update.
 func UnmarshalBulkLine(data []byte, line *api.BulkLine) error {
 	cause := line.UnmarshalJSON(data)
 	if cause == nil {
+		var listed struct{ Timestamp json.RawMessage }
+		if line.Options.PinUpdate.Defined() && json.Unmarshal(data, &listed) == nil && listed.Timestamp != nil {
+			line.Options.PinUpdate = api.Cid{}
+		}
 		return nil
 	}
 	var fields map[string]json.RawMessage

@@ -13,7 +13,7 @@ import (
 // MaxFileSize is the most bytes of text that ReadFile returns; a longer file is an error.
 const MaxFileSize = 16 << 20
 
-// ReadFile returns the text of a small file, as NewReader does, and refuses invalid UTF-8.
+// ReadFile returns the text of a small file, as NewReader does.
 // Its errors contain neither the path nor any of the text: a variable that should name a file
 // of secrets may hold the secret itself.
 func ReadFile(path string) (string, error) {
@@ -29,14 +29,7 @@ func ReadFile(path string) (string, error) {
 	if len(data) > MaxFileSize {
 		return "", fmt.Errorf("the file has more than %d bytes", MaxFileSize)
 	}
-	text := string(data)
-	for offset, r := range text {
-		if r == utf8.RuneError && !strings.HasPrefix(text[offset:], "\ufffd") {
-			line, _ := Position(text, offset)
-			return "", fmt.Errorf("line %d: the text is not UTF-8, perhaps Windows-1252; save the file as UTF-8", line)
-		}
-	}
-	return strings.ReplaceAll(text, "\n\ufeff", "\n"), nil // concatenated files each have a byte order mark
+	return strings.ReplaceAll(string(data), "\n\ufeff", "\n"), nil // concatenated files each have a byte order mark
 }
 
 // existing returns path, or if nothing is there, path without the spaces or carriage return that a variable may end in.

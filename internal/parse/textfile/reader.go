@@ -8,12 +8,16 @@ import (
 	"fmt"
 	"io"
 
+	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
 // ErrNotText is wrapped by the error for a file of a known format that is not supported.
 var ErrNotText = errors.New("unsupported file format")
+
+// ErrNotUTF8 is wrapped by the error for text in an encoding that the file does not state.
+var ErrNotUTF8 = errors.New(`the text is not UTF-8; save the file as UTF-8 (in Excel, "CSV UTF-8"), or convert it with 'iconv -f ENCODING -t UTF-8'`)
 
 const bufferSize = 64 << 10
 
@@ -29,10 +33,31 @@ var unsupported = []struct{ magic, advice string }{
 	{`{\rt`, "rich text; save it as plain text"},
 }
 
-// NewReader returns the text of in, decompressed, without a byte order mark, converted from
-// UTF-16, and with \n for every line ending. Other bytes are unchanged, so the text may be
-// invalid UTF-8. The first Read detects the format.
-func NewReader(in io.Reader) io.Reader { return &reader{in: in} }
+// NewReader returns the text of in as UTF-8: decompressed, without a byte order mark, and with \n for every
+// line ending. It fails with ErrNotUTF8 at the first invalid byte.
+func NewReader(in io.Reader) io.Reader { return onlyUTF8(NewUncheckedReader(in)) }
+
+// NewUncheckedReader is like NewReader, but passes on invalid bytes unchanged. It is for formats that
+// ignore them, as PEM does between its blocks, or that check each line themselves.
+func NewUncheckedReader(in io.Reader) io.Reader { return &reader{in: in} }
+
+func onlyUTF8(in io.Reader) io.Reader {
+	return &checkedReader{in: transform.NewReader(in, encoding.UTF8Validator), line: 1}
+}
+
+// checkedReader adds the line to the error for invalid UTF-8.
+type checkedReader struct {
+	in   io.Reader
+	line int
+}
+
+func (r *checkedReader) Read(p []byte) (int, error) {
+	n, err := r.in.Read(p)
+	if r.line += bytes.Count(p[:n], []byte("\n")); errors.Is(err, encoding.ErrInvalidUTF8) {
+		err = fmt.Errorf("line %d: %w", r.line, ErrNotUTF8)
+	}
+	return n, err
+}
 
 type reader struct {
 	in      io.Reader
@@ -93,16 +118,10 @@ func open(in io.Reader) (io.Reader, error) {
 			return nil, fmt.Errorf("%w: the file is %s", ErrNotText, format.advice)
 		}
 	}
-	switch {
-	case bytes.HasPrefix(magic, []byte("\ufeff")):
-		_, err := text.Discard(len("\ufeff"))
-		return text, err
-	case bytes.HasPrefix(magic, []byte{0xff, 0xfe}), len(magic) == 4 && magic[0] != 0 && magic[1] == 0 && magic[3] == 0:
-		return transform.NewReader(text, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder()), nil
-	case bytes.HasPrefix(magic, []byte{0xfe, 0xff}), len(magic) == 4 && magic[0] == 0 && magic[1] != 0 && magic[2] == 0:
-		return transform.NewReader(text, unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewDecoder()), nil
+	if bytes.IndexByte(magic[:min(2, len(magic))], 0) >= 0 {
+		return nil, fmt.Errorf("%w: the file is binary, or UTF-16 without a byte order mark; save it as UTF-8", ErrNotText)
 	}
-	return text, nil
+	return transform.NewReader(text, unicode.BOMOverride(transform.Nop)), nil
 }
 
 // peek returns up to four bytes from the start of in, and a reader of all of it.

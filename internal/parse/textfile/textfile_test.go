@@ -27,13 +27,18 @@ func gzipped(t *testing.T, text string) string {
 
 func TestReader(t *testing.T) {
 	const little, big = "a\x00\xe9\x00\r\x00\n\x00c\x00", "\x00a\x00\xe9\x00\n\x00c"
-	for _, in := range []string{"aé\nc", "\ufeffaé\nc", "aé\r\nc", "aé\rc", "\xff\xfe" + little, "\xfe\xff" + big, little, big, gzipped(t, "\xff\xfe"+little)} {
+	for _, in := range []string{"aé\nc", "\ufeffaé\nc", "aé\r\nc", "aé\rc", "\xff\xfe" + little, "\xfe\xff" + big, gzipped(t, "\xff\xfe"+little)} {
 		if out, err := io.ReadAll(textfile.NewReader(strings.NewReader(in))); err != nil || string(out) != "aé\nc" {
 			t.Errorf("%q: got %q, %v", in, out, err)
 		}
 	}
 	if _, err := io.ReadAll(textfile.NewReader(strings.NewReader("PK\x03\x04rest"))); !errors.Is(err, textfile.ErrNotText) || !strings.Contains(err.Error(), "CSV") {
 		t.Errorf("a spreadsheet: %v", err)
+	}
+	for in, want := range map[string]error{little: textfile.ErrNotText, big: textfile.ErrNotText, "Pozna\xf1": textfile.ErrNotUTF8, "\ufeffa\xc3": textfile.ErrNotUTF8} {
+		if out, err := io.ReadAll(textfile.NewReader(strings.NewReader(in))); !errors.Is(err, want) {
+			t.Errorf("%q: got %q, %v", in, out, err)
+		}
 	}
 	packed := gzipped(t, "some text\n")
 	for n := 2; n < len(packed); n++ {
@@ -67,17 +72,6 @@ func TestReadFile(t *testing.T) {
 	}
 	if _, err := textfile.ReadFile(path); err == nil || !strings.Contains(err.Error(), "line 2: the text is not UTF-8") {
 		t.Errorf("Windows-1252: %v", err)
-	}
-}
-
-func TestFromWindows1252(t *testing.T) {
-	if got, err := textfile.FromWindows1252([]byte("Caf\xe9 \x80 \x93Z\xfcrich\x94")); err != nil || string(got) != "Café € “Zürich”" {
-		t.Errorf("got %q, %v", got, err)
-	}
-	for name, text := range map[string]string{"Windows-1251": "\xce\xf2\xf7\xe5\xf2", "corrupt UTF-8": "é and \xc3", "an unassigned byte": "a\x81"} {
-		if got, err := textfile.FromWindows1252([]byte(text)); err == nil {
-			t.Errorf("%s was read as %q", name, got)
-		}
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"os"
 )
 
-// ReadVerbatim is ReadFile for a format in which carriage returns and bytes that are not UTF-8 have a meaning. It keeps them.
+// ReadVerbatim is ReadFile for a format in which carriage returns have a meaning. It keeps them.
 func ReadVerbatim(path string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -17,7 +17,7 @@ func ReadVerbatim(path string) (string, error) {
 	if err != nil {
 		return "", withoutPath(err)
 	}
-	data, err := io.ReadAll(io.LimitReader(text, MaxFileSize+1))
+	data, err := io.ReadAll(io.LimitReader(onlyUTF8(text), MaxFileSize+1))
 	if len(data) > MaxFileSize {
 		return "", fmt.Errorf("the file has more than %d bytes", MaxFileSize)
 	}

@@ -188,16 +188,17 @@ func TestBadLinesAreAllNamed(t *testing.T) {
 func TestOtherListsAreImported(t *testing.T) {
 	one, two := testCid(1).String(), testCid(2).String()
 	for _, text := range []string{
-		"Our pins\r\nname;CID\r\nCaf\xe9;" + one + "\r\n;" + two + "\r\n",
+		"Our pins\r\nname;CID\r\nCafé;" + one + "\r\n;" + two + "\r\n",
 		one + " recursive Café\n" + two + "\n",
-		`{"cid":"` + one + "\",\"name\":\"Caf\xe9\"}\r" + `{"cid":"` + two + `","expire_at":"2030-01-31","metadata":{"year":2024}}`,
+		`{"cid":"` + one + "\",\"name\":\"Café\"}\r" + `{"cid":"` + two + `","expire_at":"2030-01-31","metadata":{"year":2024}}`,
 	} {
 		pins, _, err := read([]byte(text), backup.Rules{Now: epoch})
 		if err != nil || len(pins) != 2 || pins[0].Name != "Café" || pins[0].Mode != api.ModeRecursive || pins[1].Cid != testCid(2) {
 			t.Errorf("%q: %+v, %v", text, pins, err)
 		}
 	}
-	for text, want := range map[string]string{`{"cid":"` + one + `","cid":"` + two + `"}`: "line 1: duplicate key", "/ipns/example.com": "line 1: an import cannot resolve a path"} {
+	for text, want := range map[string]string{`{"cid":"` + one + `","cid":"` + two + `"}`: "line 1: duplicate key", "/ipns/example.com": "line 1: an import cannot resolve a path",
+		one + ",Caf\xe9": "line 1: the text is not UTF-8", `{"cid":"` + one + `","replicas":3}`: `line 1: the key "replicas" is not known`} {
 		if _, _, err := read([]byte(text), backup.Rules{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", text, err)
 		}
@@ -205,7 +206,7 @@ func TestOtherListsAreImported(t *testing.T) {
 }
 
 func TestLaterVersionsAreReadAsFarAsKnown(t *testing.T) {
-	line := `{"cid":"` + testCid(1).String() + `","colour":"red","max_depth":3}`
+	line := `{"cid":"` + testCid(1).String() + `","type":"pin","colour":"red","max_depth":3}`
 	pins, summary, err := read([]byte(line+"\n"+strings.Replace(line, testCid(1).String(), testCid(2).String(), 1)), backup.Rules{})
 	if err != nil || len(pins) != 2 || pins[0].Mode != "recursive-3" || pins[0].MaxDepth != 3 {
 		t.Fatalf("%+v, %v", pins, err)

@@ -272,6 +272,9 @@ func (r *reader) decodeLine(e *entry) (api.Pin, []api.Claim, error) {
 func (r *reader) decode(e *entry) (api.Pin, error) {
 	for name := range e.fields {
 		if !isKnownField(name) && e.tenant.Type != pinlist.TypeNamespace && e.tenant.Type != pinlist.TypeToken && e.tenant.Type != pinlist.TypeRecord {
+			if e.fields["type"] == nil && e.pin.Cid.Defined() { // it was not exported, so the field is no addition of a later release
+				return e.pin, fmt.Errorf("the key %.100q is not known; remove it, or use 'cluster-ctl pin add --from', which reads more kinds of list", name)
+			}
 			r.warn("ignoring the field %q, which this release does not know", name)
 		}
 	}
