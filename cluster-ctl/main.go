@@ -31,6 +31,10 @@ func main() {
 		outTerminal: term.IsTerminal(int(os.Stdout.Fd())), loginsPath: logins.DefaultPath()}
 	code := p.run(ctx, os.Args)
 	stop()
+	if err := cliutil.CloseStdout(); err != nil && code == exitOK {
+		p.report(err)
+		code = exitLocalError
+	}
 	os.Exit(code)
 }
 
@@ -69,12 +73,16 @@ func (p *program) run(ctx context.Context, args []string) int {
 	}
 	p.args = args
 	p.compat = len(args) > 0 && filepath.Base(args[0]) == "ipfs-cluster-ctl"
+	stdout := p.Out
+	output := cliutil.NewOutput(stdout)
+	p.Out = output
 	app := p.app()
 	// Combined short flags (-rq) are disabled during shell completion, because the parser would reject
 	// partial flags.
 	app.UseShortOptionHandling = !cliutil.Completing(args)
 	cliutil.Ignored{Warn: p.warn, UsesAll: func(flag string) bool { return flag == "key" && p.resumeKey != nil }}.Watch(app, args)
-	err := suggestions.Run(ctx, app, args)
+	err := output.Finish(suggestions.Run(ctx, app, args))
+	p.Out = stdout
 	p.warnOfHiddenRoots(err)
 	p.report(err)
 	if api.CodeOf(err) == api.CodeNotFound {

@@ -23,7 +23,7 @@ func main() {
 	// Restore the default handlers, so that a second signal ends the process immediately.
 	context.AfterFunc(ctx, stop)
 	p := program{streams{os.Stdin, os.Stdout, os.Stderr}, environment{os.LookupEnv, os.Environ}}
-	if err := p.run(ctx, os.Args); err != nil {
+	if err := errors.Join(p.run(ctx, os.Args), cliutil.CloseStdout()); err != nil {
 		fmt.Fprintln(os.Stderr, "cluster-service:", err)
 		os.Exit(1)
 	}
@@ -37,9 +37,11 @@ type program struct {
 
 // run executes a command line.
 func (p program) run(ctx context.Context, args []string) error {
+	output := cliutil.NewOutput(p.out)
+	p.out = output
 	app := p.app()
 	cliutil.Ignored{Warn: func(text string) { fmt.Fprintln(p.err, "warning:", text) }}.Watch(app, args)
-	err := suggestions.Run(ctx, app, args)
+	err := output.Finish(suggestions.Run(ctx, app, args))
 	if errors.Is(err, syscall.EROFS) {
 		return fmt.Errorf("%w; under systemd, list the directory in ReadWritePaths= ('systemctl edit holdfast'); "+
 			"in a container, mount a volume there", err)

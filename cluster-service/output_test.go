@@ -1,10 +1,13 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -61,5 +64,18 @@ func TestOutputThroughDanglingLinks(t *testing.T) {
 	}
 	if got, err := os.ReadFile("monday"); err != nil || string(got) != "hello" {
 		t.Errorf("the target has %q, %v", got, err)
+	}
+}
+
+type fullDisk struct{}
+
+func (fullDisk) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
+
+func TestUnwrittenOutputFailsTheCommand(t *testing.T) {
+	for _, line := range []string{"version", "--version", "--help", "state --help", "completion bash", "init --dir " + filepath.Join(t.TempDir(), "peer")} {
+		p := program{streams{strings.NewReader(""), fullDisk{}, io.Discard}, environment{lookup: func(string) (string, bool) { return "", false }}}
+		if err := p.run(t.Context(), strings.Fields("cluster-service "+line)); !errors.Is(err, syscall.ENOSPC) {
+			t.Errorf("%s: %v", line, err)
+		}
 	}
 }

@@ -81,10 +81,24 @@ func (s *Screen) Redraw(draw func(*Screen) error) error {
 // One writes one result, as JSON or with the text function, whose output is wrapped on a terminal.
 func One[T any](s *Screen, value T, text func(io.Writer, T)) error {
 	if !s.JSON {
-		writeWrapped(s.Out, s.Width(), func(w io.Writer) { text(w, value) })
-		return nil
+		out := checkedWriter{to: s.Out}
+		writeWrapped(&out, s.Width(), func(w io.Writer) { text(w, value) })
+		return out.err
 	}
 	return JSON(s.Out, value)
+}
+
+// checkedWriter keeps the first error, which text functions ignore, so that an endless listing stops.
+type checkedWriter struct {
+	to  io.Writer
+	err error
+}
+
+func (w *checkedWriter) Write(p []byte) (n int, _ error) {
+	if w.err == nil {
+		n, w.err = w.to.Write(p)
+	}
+	return n, w.err
 }
 
 // All streams the results of a listing. It stops at the first error.

@@ -40,7 +40,7 @@ func writeWrapped(w io.Writer, width int, write func(io.Writer)) {
 	}
 	var text strings.Builder
 	write(&text)
-	_, _ = io.WriteString(w, Wrap(text.String(), width)) // write errors are ignored, as for all text output
+	_, _ = io.WriteString(w, Wrap(text.String(), width)) // w keeps the error
 }
 
 // breakLine breaks text at spaces into a line of at most first columns and further lines of at most

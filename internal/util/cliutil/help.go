@@ -33,6 +33,9 @@ func PrintHelp(w io.Writer, template string, data any) {
 
 func helpWidth(w io.Writer) int {
 	width, _ := strconv.Atoi(os.Getenv("COLUMNS"))
+	if output, ok := w.(*Output); ok {
+		w = output.to
+	}
 	if file, ok := w.(*os.File); ok && width <= 0 {
 		width, _, _ = term.GetSize(int(file.Fd()))
 	}
