@@ -74,10 +74,11 @@ func (f PinFilter) SelectsAll() bool {
 
 // ReadPoint is the consistency level of a read. The zero value reads the queried peer's local
 // pinset, including all writes made through that peer. The REST API also includes all other
-// acknowledged writes, as long as the peer has a leader.
+// acknowledged writes. A peer that cannot catch up with them reports only single pins that it has.
 type ReadPoint struct {
 	Consistent bool   // include every write acknowledged by any peer before the read
 	Index      uint64 // include every write up to this log index
+	Local      bool   // read the peer's own pinset, however old it is, without asking the leader
 }
 
 // Change records that a CID was pinned, updated or unpinned at a log index. Read the pinset to find out

@@ -68,7 +68,7 @@ func (s *sender) requiredParams(k call) url.Values {
 	if k.method == http.MethodGet && s.config.Read != (api.ReadPoint{}) {
 		// sender.do adds these parameters to every GET, even where no pinset is read, so do not require
 		// support for them.
-		optional = append(optional, "consistent", "wait-index")
+		optional = append(optional, "consistent", "local-read", "wait-index")
 	}
 	// An older peer without namespaces acts in the default one, so it may ignore that name. Health
 	// probes skip the check, because GET /capabilities needs credentials and they do not.

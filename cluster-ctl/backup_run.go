@@ -50,12 +50,15 @@ func (p *program) backupRun(c *cli.Context) error {
 			return err
 		}
 	}
+	if _, err := p.cluster.Count(c.Context, api.PinFilter{}); err != nil { // and so does a peer without a leader
+		return err
+	}
 	backup, err := p.openArchive(c, true)
 	if err != nil {
 		return err
 	}
 	report, done := p.byteProgress("copied")
-	snapshot, err := backup.Backup(c.Context, p.cluster, archive.BackupOptions{Recipients: recipients, Progress: report})
+	snapshot, err := backup.Backup(c.Context, p.cluster, archive.BackupOptions{Recipients: recipients, Progress: report, LocalRead: c.Bool("local-read")})
 	done()
 	if err != nil {
 		return fmt.Errorf("the backup did not finish, and the next run reuses the packs that were uploaded: %w", err)

@@ -36,6 +36,7 @@ func globalFlags() []cli.Flag {
 		&cli.GenericFlag{Name: "timeout", Aliases: []string{"t"}, Value: new(seconds), Usage: "request timeout in `SECONDS` (0: no limit); does not apply to uploads, or to a listing once it has begun"},
 		&cli.BoolFlag{Name: "debug", Aliases: []string{"d"}, Usage: "log each HTTP request to stderr"},
 		&cli.BoolFlag{Name: "consistent", Usage: "make reads include every write that any peer has acknowledged; needs a leader"},
+		&cli.BoolFlag{Name: "local-read", Usage: "read the peer's own pinset, which may lack recent writes; needs no leader"},
 		&cli.Uint64Flag{Name: "wait-index",
 			Usage: "before reading, wait until the peer has applied this log `INDEX`, such as one returned by a write"},
 		&cli.StringFlag{Name: "basic-auth", EnvVars: []string{"CLUSTER_CREDENTIALS"},
@@ -74,7 +75,7 @@ func splitHosts(list string) (addrs []string) {
 // connect builds the API client from the global flags.
 func (p *program) connect(c *cli.Context) error {
 	config := client.Config{Addrs: splitHosts(c.String("host")), HTTPS: c.Bool("https"), Timeout: timeoutFlag(c),
-		Read: api.ReadPoint{Consistent: c.Bool("consistent"), Index: c.Uint64("wait-index")}}
+		Read: api.ReadPoint{Consistent: c.Bool("consistent"), Index: c.Uint64("wait-index"), Local: c.Bool("local-read")}}
 	var err error
 	if config.Token, err = syntax.Token(c.String("token")); err != nil {
 		return usagef("--token: %v", err)

@@ -25,13 +25,14 @@ func stateCommand(p program) *cli.Command {
 		Subcommands: []*cli.Command{{
 			Name:  "export",
 			Usage: "Export the pinset as one JSON object per line",
-			Description: "The export is a consistent snapshot. A file is written atomically, and compressed if its name ends in .gz.\n\n" +
+			Description: "The export is a consistent snapshot. A running peer needs a leader for it. A file is written atomically, and compressed if its name ends in .gz.\n\n" +
 				"It includes namespaces with their quotas and usage, follows, publications, and the hashes of API tokens.\n\n" +
 				"It has no content. To back up the cluster, use 'cluster-ctl backup schedule set'.\n\n" +
 				"Example:\n  cluster-service state export --out pins.json.gz",
 			Flags: []cli.Flag{dirFlag(), setFlag(),
 				&cli.StringFlag{Name: "out", Aliases: []string{"file", "f"}, Value: "-", Usage: "write to `FILE` (-: standard output)"},
-				&cli.StringFlag{Name: "namespace", Usage: "export only the namespace `NAME`; for the default namespace, the export contains only its pins"}},
+				&cli.StringFlag{Name: "namespace", Usage: "export only the namespace `NAME`; for the default namespace, the export contains only its pins"},
+				&cli.BoolFlag{Name: "local-read", Usage: "export the peer's own pinset, which may lack recent writes; needs no leader"}},
 			Action: p.withPinset(pinsetRun.export),
 		}, stateImportCommand(p), {
 			Name:  "check",
@@ -86,6 +87,9 @@ func (o pinsetRun) export(c *cli.Context) error {
 	namespace := c.String("namespace")
 	if err := api.ValidateNamespace(namespace); err != nil && c.IsSet("namespace") {
 		return fmt.Errorf("--namespace: %w", err)
+	}
+	if c.Bool("local-read") {
+		o.pinset = admin.LocalRead(o.pinset)
 	}
 	var index uint64
 	var notes []string

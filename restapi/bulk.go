@@ -36,6 +36,9 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 		return
 	}
 	id, err := checkBulkHeaders(r)
+	if err == nil && dry && !s.catchUp(r.Context()) {
+		err = errBehind
+	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -70,7 +73,6 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	}
 	out.trailer = func(h http.Header) { h.Set(headerIndex, strconv.FormatUint(index, 10)) }
 	if dry {
-		s.refresh(w, r)
 		err = sendAll(out, cancel, s.service.PreviewUnpins(ctx, s.dryRunLines(ctx, lines)), in.encodePreview)
 	} else {
 		err = sendAll(out, cancel, s.service.Bulk(ctx, lines), func(e *encoder, result api.BulkResult) {

@@ -83,10 +83,10 @@ func (s *server) withContentPath(serve contentHandler) handler {
 func (s *server) prefetching(serve contentHandler) contentHandler {
 	return func(w http.ResponseWriter, r *http.Request, q *query, path api.Path) {
 		if prefetch := s.config.Early.Path; prefetch != nil {
-			stop := prefetch(r.Context(), path, func() { s.refresh(w, r) })
+			stop := prefetch(r.Context(), path, func() { r = s.refresh(w, r, errBehind) })
 			defer stop()
 		} else {
-			s.refresh(w, r)
+			r = s.refresh(w, r, errBehind)
 		}
 		serve(w, r, q, path)
 	}

@@ -25,14 +25,15 @@ func (s *server) eventOperations() []entry {
 	if s.config.Events == nil {
 		return nil
 	}
-	return []entry{op("GET", "/events", s.refreshed(s.events), route.Route{
+	follows := func(q *query) bool { return !read(q, ops.EventParams, api.EventQuery{}).NoFollow } // then it gets the missing events later
+	return []entry{s.withReadPoint(op("GET", "/events", s.events, route.Route{
 		Scope: api.ScopeRead, OrScope: api.ScopeMetrics, Reach: route.AnyNamespace,
 		Summary: "Streams events as server-sent events, starting with the next one. The header `Last-Event-ID` resumes a stream " +
 			"through any peer, and takes precedence over `after`. Pin and quota events need the scope `read`, alert events `metrics`, " +
 			"and peer and repair events `admin`.",
 		Params:    ops.EventParams.Docs(),
 		Responses: []any{""}, Media: mediaEvents, Example: "type=pin.pinned&oldest=true&follow=false",
-		Errors: []api.Code{api.CodeGone, api.CodeNoLeader, api.CodeUnsupported}})}
+		Errors: []api.Code{api.CodeGone, api.CodeNoLeader, api.CodeUnsupported}}), follows)}
 }
 
 // eventQuery parses the parameters of GET /events. A browser that reconnects repeats its URL and adds the header.

@@ -9,7 +9,7 @@ import (
 )
 
 // clientWideParams are those that the Go client sends to every route, whether or not they apply.
-var clientWideParams = []string{route.NamespaceParam, "consistent", "wait-index"}
+var clientWideParams = []string{route.NamespaceParam, "consistent", "local-read", "wait-index"}
 
 // warnOfIgnored names the parts of a request that its route, which has the parameters declared, does not read.
 func warnOfIgnored(h http.Header, r *http.Request, of *route.Route, declared []route.Param, q *query) {

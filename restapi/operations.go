@@ -103,7 +103,9 @@ func (s *server) entryOf(e operation.Endpoint, serve handler) entry {
 	}}
 	switch e.Freshness {
 	case operation.ReadPoint:
-		return s.withReadPoint(o)
+		return s.withReadPoint(o, asksOnlyThisPeer(e.All()))
+	case operation.Lookup:
+		return s.withReadPoint(o, func(*query) bool { return true })
 	case operation.Refreshed:
 		o.serve = s.refreshed(o.serve)
 	}

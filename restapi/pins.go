@@ -65,8 +65,9 @@ func (s *server) unpin(w http.ResponseWriter, r *http.Request, q *query) {
 		return
 	}
 	req.Cid, req.Claim, req.AnyProtects, req.RequestID = c, claim, claim != nil, id
-	if dry || name != "" {
-		s.refresh(w, r)
+	if (dry || name != "") && !s.catchUp(r.Context()) {
+		s.fail(w, r, errBehind)
+		return
 	}
 	switch line := (api.BulkLine{Line: 1, Cid: c, Claim: claim, Unpin: true, Force: req.Force}); {
 	case dry && name != "":

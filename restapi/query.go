@@ -127,7 +127,7 @@ func (q *query) rejectUnread(r *http.Request, takesBody bool) {
 	for _, name := range slices.Sorted(maps.Keys(q.values)) {
 		switch values := q.values[name]; {
 		case q.err != nil:
-		case !q.known[name] && name != route.NamespaceParam: // a client may send its namespace with every request
+		case !q.known[name] && name != route.NamespaceParam && (r.Method != http.MethodGet || !slices.Contains(clientWideParams, name)):
 			q.err = api.Errorf(api.CodeInvalid, "unknown parameter %q; the parameters are %s",
 				name, strings.Join(slices.Sorted(maps.Keys(q.known)), ", "))
 		case len(values) > 1:

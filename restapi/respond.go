@@ -1,6 +1,7 @@
 package restapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -92,6 +93,9 @@ func (a *responder) writePin(w http.ResponseWriter, r *http.Request, pin api.Pin
 // fail writes an error response, and logs internal errors.
 func (a *responder) fail(w http.ResponseWriter, r *http.Request, err error) {
 	e := api.AsError(err)
+	if e.Code == api.CodeNotFound {
+		e = cmp.Or(errIfBehind(r), e)
+	}
 	a.logFault(w, r, e)
 	switch e.Code {
 	case api.CodeUnavailable, api.CodeNoLeader, api.CodeRateLimited:

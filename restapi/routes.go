@@ -3,7 +3,6 @@ package restapi
 import (
 	"net/http"
 	"slices"
-	"strconv"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
@@ -189,49 +188,4 @@ func (s *server) listOperations() []entry {
 // valid one never get here: the HTTP server's authentication serves them.
 func (s *server) rejectTokenRequest(w http.ResponseWriter, r *http.Request) {
 	s.fail(w, r, api.ErrWantsPassword)
-}
-
-// withReadPoint adds the parameters consistent and wait-index to an operation. The handler waits
-// for the requested consistency, and reports the applied log index in a header.
-func (s *server) withReadPoint(o entry) entry {
-	o.Sets = slices.Concat(o.Sets, ops.Consistency.Sets())
-	o.Errors = route.WithCodes(o.Errors, api.CodeNoLeader)
-	handle := o.serve
-	o.serve = func(w http.ResponseWriter, r *http.Request, q *query) {
-		var at api.ReadPoint
-		if r.URL.RawQuery != "" {
-			at = read(q, ops.Consistency, at)
-			if q.err != nil {
-				s.fail(w, r, q.err)
-				return
-			}
-		}
-		if at == (api.ReadPoint{}) {
-			s.refresh(w, r)
-		}
-		index, err := s.service.ReadAt(r.Context(), at)
-		if err != nil {
-			s.fail(w, r, err)
-			return
-		}
-		w.Header().Set(headerIndex, strconv.FormatUint(index, 10))
-		handle(w, r, q)
-	}
-	return o
-}
-
-// refreshed makes a handler that has no consistency parameters see the writes made through other peers.
-func (s *server) refreshed(serve handler) handler {
-	return func(w http.ResponseWriter, r *http.Request, q *query) {
-		s.refresh(w, r)
-		serve(w, r, q)
-	}
-}
-
-// refresh waits for the writes that a client behind a load balancer has made through other peers (INV-MINE).
-// Without a leader it warns instead.
-func (s *server) refresh(w http.ResponseWriter, r *http.Request) {
-	if s.config.Refresh != nil && !s.config.Refresh(r.Context()) {
-		route.Warn(w.Header(), "this peer could not catch up with a leader, so the response may lack recent writes")
-	}
 }

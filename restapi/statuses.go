@@ -83,6 +83,10 @@ func (s *server) statusOfOne(w http.ResponseWriter, r *http.Request, req ops.Sta
 	get func(context.Context, api.Cid, bool) (api.GlobalPinInfo, error)) {
 	status, err := get(r.Context(), req.Cid, req.Local)
 	if err == nil && status.Created.IsZero() {
+		if unknown := errIfBehind(r); unknown != nil && !req.Local {
+			s.fail(w, r, unknown)
+			return
+		}
 		s.hintOtherForm(w, r, req.Cid)
 	}
 	s.respond(w, r, statusJSON(status), err)

@@ -23,6 +23,8 @@ type BackupOptions struct {
 	// Recipients are public keys of age. Without any, the snapshot has no secrets.
 	Recipients []string
 	Progress   func(Progress) // may be nil; it is not called concurrently
+	// LocalRead accepts the pinset of a peer that cannot catch up with a leader.
+	LocalRead bool
 }
 
 // Progress says how far an operation is.
@@ -46,7 +48,7 @@ func (a *Archive) Backup(ctx context.Context, from Source, options BackupOptions
 	if err := s.load(ctx); err != nil {
 		return snapshot, err
 	}
-	export, err := s.savePinset(ctx, from, options.Recipients, &snapshot)
+	export, err := s.savePinset(ctx, from, options, &snapshot)
 	if err != nil {
 		return snapshot, err
 	}
@@ -75,7 +77,8 @@ func (a *Archive) Backup(ctx context.Context, from Source, options BackupOptions
 }
 
 // savePinset copies the export to the cache, and the secrets to the target.
-func (s *session) savePinset(ctx context.Context, from Source, recipients []string, snapshot *api.BackupSnapshot) (export localFile, err error) {
+func (s *session) savePinset(ctx context.Context, from Source, options BackupOptions, snapshot *api.BackupSnapshot) (export localFile, err error) {
+	recipients := options.Recipients
 	snapshot.Time = s.options.Now().UTC()
 	var info api.BackupInfo
 	err = retry(ctx, func(ctx context.Context, alive func()) (err error) {
@@ -84,7 +87,7 @@ func (s *session) savePinset(ctx context.Context, from Source, recipients []stri
 			return err
 		}
 		defer body.Close()
-		if err := s.checkNotBehind(ctx, info); err != nil {
+		if err := s.checkNotBehind(ctx, info, options.LocalRead); err != nil {
 			return err
 		}
 		export, err = s.slot.spool(copyFrom(readerFunc(func(p []byte) (int, error) { alive(); return body.Read(p) })))
@@ -104,9 +107,13 @@ func (s *session) savePinset(ctx context.Context, from Source, recipients []stri
 }
 
 // checkNotBehind keeps the pinset of an isolated peer from becoming the latest snapshot and displacing a newer one.
-func (s *session) checkNotBehind(ctx context.Context, info api.BackupInfo) error {
+func (s *session) checkNotBehind(ctx context.Context, info api.BackupInfo, localRead bool) error {
 	if !info.Stale {
 		return nil
+	}
+	if !localRead {
+		return api.Errorf(api.CodeNoLeader, "the peer cannot catch up with a leader, so it may lack recent pins; "+
+			"use another peer, or save what this one has with 'cluster-ctl backup run --local-read'")
 	}
 	all, _, err := s.readSnapshots(ctx, true)
 	for _, other := range all {

@@ -282,13 +282,13 @@ func TestIsolatedPeerDoesNotDisplaceANewerSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, a := newCluster(1), open(t, newMemory())
 		c.behind = true
-		if snapshot := run(t, a, c); !snapshot.Stale {
-			t.Errorf("got %+v", snapshot)
+		if snapshot, err := a.Backup(t.Context(), c, BackupOptions{LocalRead: true}); err != nil || !snapshot.Stale {
+			t.Errorf("got %+v, %v", snapshot, err)
 		}
 		c.behind = false
 		newer := run(t, a, c)
 		c.behind = true
-		_, err := a.Backup(t.Context(), c, BackupOptions{})
+		_, err := a.Backup(t.Context(), c, BackupOptions{LocalRead: true})
 		wantError(t, err, "older than snapshot "+newer.ID)
 	})
 }

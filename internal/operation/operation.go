@@ -75,9 +75,13 @@ type Freshness uint8
 
 // The values of Freshness.
 const (
-	AsIs      Freshness = iota
-	Refreshed           // it catches up if there is a leader
-	ReadPoint           // the same, unless the consistency parameters ask for something else
+	AsIs Freshness = iota
+	// Refreshed catches up if it can. Otherwise the response has a warning, and not_found becomes no_leader.
+	Refreshed
+	// ReadPoint catches up or fails, unless the consistency parameters ask for something else. Lists need it.
+	ReadPoint
+	// Lookup is Refreshed with the consistency parameters, for what an operator needs without a quorum.
+	Lookup
 )
 
 // Retry says whether a client may repeat a request that a peer may have executed.

@@ -24,9 +24,11 @@ const (
 	headerNote   = "X-Note"
 )
 
+const paramLocalRead = "local-read"
+
 const (
 	// barrierTimeout is how long a read waits for this peer to catch up with the leader. After that, a
-	// dump or hash uses the local state.
+	// dump fails, and a hash uses the local state.
 	barrierTimeout = 5 * time.Second
 	maxImportBytes = 64 << 20
 )
@@ -35,6 +37,8 @@ const (
 type runningPinset struct {
 	dir  string
 	dial func(context.Context) (net.Conn, error) // replaces the socket; may be nil
+
+	local bool // Dump does not ask the leader
 }
 
 // DialPinset returns the pinset of a peer that ServeOn serves.
@@ -60,10 +64,22 @@ func (p runningPinset) get(ctx context.Context, path string, into any) error {
 func (runningPinset) Running() bool { return true }
 func (runningPinset) Close() error  { return nil }
 
+// LocalRead returns a view of a pinset whose Dump needs no leader. That of a stopped peer never does.
+func LocalRead(of Pinset) Pinset {
+	if running, ok := of.(runningPinset); ok {
+		running.local = true
+		return running
+	}
+	return of
+}
+
 func (p runningPinset) Dump(ctx context.Context, namespace string, begin func(uint64) error, each func(backup.Record) error) ([]string, error) {
 	path := "/pinset"
 	if namespace != "" {
 		path += "/namespaces/" + url.PathEscape(namespace)
+	}
+	if p.local {
+		path += "?" + paramLocalRead
 	}
 	response, err := p.send(ctx, http.MethodGet, path, nil)
 	if err != nil {

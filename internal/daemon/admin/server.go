@@ -144,11 +144,14 @@ func (s server) barrier(ctx context.Context) error {
 
 // serveDump streams the records as JSON lines.
 func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Trailer", trailerPins+", "+trailerError)
-	if err := s.barrier(r.Context()); err != nil {
-		w.Header().Set(headerNote,
-			"this peer could not reach the leader, so the latest changes may be missing: "+strings.ReplaceAll(err.Error(), "\n", " "))
+	if r.URL.Query().Has(paramLocalRead) {
+		w.Header().Set(headerNote, "this is the peer's own pinset, which may lack the latest changes")
+	} else if err := s.barrier(r.Context()); err != nil {
+		httpserver.DenyREST(w, api.Errorf(api.CodeNoLeader, "this peer cannot catch up with a leader, so it may lack the latest changes; "+
+			"use another peer, or export what this one has with 'cluster-service state export --local-read': %w", err))
+		return
 	}
+	w.Header().Set("Trailer", trailerPins+", "+trailerError)
 	for _, note := range omittedNotes(s.Pinset(), r.PathValue("name")) {
 		w.Header().Add(headerNote, note)
 	}

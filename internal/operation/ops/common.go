@@ -65,7 +65,9 @@ func pinOptions(names ...string) param.Param[api.PinOptions] {
 // Consistency holds the parameters of every route that reads the pinset.
 var Consistency = param.List[api.ReadPoint]{param.Shared("consistency parameters",
 	param.Query("consistent", param.Bool, func(r *api.ReadPoint) *bool { return &r.Consistent },
-		"include every write that was acknowledged before this request, or fail; by default a peer without a leader answers from its own pinset"),
+		"include every write that was acknowledged before this request, or fail; by default a peer without a leader still reports a single pin that it has"),
+	param.Query("local-read", param.Bool, func(r *api.ReadPoint) *bool { return &r.Local },
+		"answer from this peer's own pinset, which may lack recent writes; needs no leader"),
 	param.Query("wait-index", param.Index, func(r *api.ReadPoint) *uint64 { return &r.Index },
 		"wait until this log index, the `X-Cluster-Index` of a write, is applied, instead of asking the leader"),
 )}

@@ -11,7 +11,7 @@ import (
 
 // ID describes a peer.
 var ID = operation.Op[operation.None, api.ID]{
-	Method: "GET", Path: "/id", Scope: route.AnyCredential, Freshness: operation.ReadPoint,
+	Method: "GET", Path: "/id", Scope: route.AnyCredential, Freshness: operation.Lookup,
 	Summary: "Describes this peer. A token without the `metrics` scope gets only its identity and version.",
 }
 
@@ -23,7 +23,7 @@ var Version = operation.Op[operation.None, api.Version]{
 
 // Peers lists the members.
 var Peers = operation.List[operation.None, api.ID]{
-	Method: "GET", Path: "/peers", Scope: api.ScopeAdmin, Freshness: operation.ReadPoint,
+	Method: "GET", Path: "/peers", Scope: api.ScopeAdmin, Freshness: operation.Lookup,
 	Summary: "Lists the peers. A peer that does not respond has an `error`.",
 }
 

@@ -80,7 +80,7 @@ var Recover = operation.Op[StatusRequest, api.GlobalPinInfo]{
 
 // Status returns the status of one pin.
 var Status = operation.Op[StatusRequest, api.GlobalPinInfo]{
-	Method: "GET", Path: "/pins/{cid}", Scope: api.ScopeRead, Reach: route.AnyNamespace, Freshness: operation.ReadPoint,
+	Method: "GET", Path: "/pins/{cid}", Scope: api.ScopeRead, Reach: route.AnyNamespace, Freshness: operation.Lookup,
 	Summary: "Returns the status of a pin on its peers. A CID that is not in the pinset is `unpinned`.",
 	Params: param.List[StatusRequest]{
 		param.Path("cid", param.Cid, func(r *StatusRequest) *api.Cid { return &r.Cid }),
@@ -94,7 +94,7 @@ var omitRemote = param.Query("omit-remote", param.Bool, param.Whole,
 
 // Allocation returns one pin.
 var Allocation = operation.Op[api.Cid, api.Pin]{
-	Method: "GET", Path: "/allocations/{cid}", Scope: api.ScopeRead, Reach: route.AnyNamespace, Freshness: operation.ReadPoint,
+	Method: "GET", Path: "/allocations/{cid}", Scope: api.ScopeRead, Reach: route.AnyNamespace, Freshness: operation.Lookup,
 	Summary: "Returns the pinset entry of a CID.",
 	Errors:  []api.Code{api.CodeNotFound},
 	Params:  param.List[api.Cid]{param.Path("cid", param.Cid, param.Whole)},
@@ -102,7 +102,7 @@ var Allocation = operation.Op[api.Cid, api.Pin]{
 
 // Explain describes the placement of one pin.
 var Explain = operation.Op[api.Cid, api.Explanation]{
-	Method: "GET", Path: "/pins/{cid}/explain", Scope: api.ScopeRead, Reach: route.AnyNamespace, Freshness: operation.ReadPoint,
+	Method: "GET", Path: "/pins/{cid}/explain", Scope: api.ScopeRead, Reach: route.AnyNamespace, Freshness: operation.Lookup,
 	Summary: "Explains a pin's placement and, for each peer, its current activity, last error and next retry.",
 	Params:  param.List[api.Cid]{param.Path("cid", param.Cid, param.Whole)},
 }

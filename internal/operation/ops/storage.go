@@ -55,7 +55,7 @@ var Prove = operation.Op[api.Challenge, api.Proof]{
 
 // Usage adds up the sizes of pins.
 var Usage = operation.Op[api.PinFilter, api.Usage]{
-	Method: "GET", Path: "/usage", Scope: api.ScopeRead, Reach: route.AnyNamespace, Freshness: operation.Refreshed,
+	Method: "GET", Path: "/usage", Scope: api.ScopeRead, Reach: route.AnyNamespace, Freshness: operation.ReadPoint,
 	Summary: "Shows the size of the pinned content, in total and per peer. Without a filter the result is cheap and a few seconds old; " +
 		"with one, the peers are queried for each pin.",
 	Example: "name-prefix=backups/",

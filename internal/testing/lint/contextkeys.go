@@ -40,6 +40,7 @@ var contextKeys = map[string]string{
 	"internal/storage/writescope.key":           "the writes that one sync must cover, through Kubo",
 	"internal/util/worker.scopeKey":             "the worker that a round reports to",
 	"ipfsproxy.pinsBlocksKey":                   "the blocks that one put request has stored",
+	"restapi.behindKey":                         "this request is served from a pinset that may be out of date",
 	"node.putKey":                               "the node to which one put command reports its blocks, through Kubo",
 	"node.readCheckKey":                         "the denylist check of one command, through Kubo",
 	"node.readsFilesKey":                        "this command reads files",

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -79,8 +78,7 @@ func (r *run) reader(namespace string) *client.Client {
 	return r.admin(namespace).Reading(api.ReadPoint{Consistent: true})
 }
 
-// recorder notes the writes that succeed, for the coverage. It has a request repeated that a peer without a leader
-// has answered with a warning (INV-MINE), if it says "not found" or lists a trash.
+// recorder notes the writes that succeed, for the coverage.
 type recorder struct {
 	run       *run
 	next      http.RoundTripper
@@ -89,10 +87,6 @@ type recorder struct {
 
 func (t recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := t.next.RoundTrip(request)
-	stale := err == nil && strings.Contains(response.Header.Get("X-Cluster-Warning"), "may lack recent writes")
-	if stale && (response.StatusCode == http.StatusNotFound || strings.HasSuffix(request.URL.Path, "/trash")) {
-		return nil, errors.Join(errors.New("the peer warns of a stale pinset"), response.Body.Close())
-	}
 	if err == nil && request.Method != http.MethodGet && response.StatusCode < http.StatusMultipleChoices {
 		t.run.mu.Lock()
 		defer t.run.mu.Unlock()
