@@ -13,6 +13,7 @@ type Claim struct {
 	Options   PinOptions // with defaults applied
 	Inherited Inherited  // which options came from the defaults
 	Created   time.Time  // unique; it changes only if a primary claim is pinned again
+	Renewed   time.Time  `json:"-" codec:",omitempty"` // when it was last requested again; zero if never
 	Creator   string     // see Caller.Principal
 
 	// Form is the form that the namespace has asked for. If it is empty, that is the one which the pin has. It needs
@@ -35,6 +36,13 @@ type Claim struct {
 	// the time of the unpin, and the expiry in Options is when the entry leaves the trash.
 	Trashed *Trashed `json:",omitempty" codec:",omitempty"`
 }
+
+// QuotasBindSince is the command version from which content that does not fit max-bytes is refused even if it has
+// been fetched. No peer then reports a claim as pinned while it AwaitsQuota.
+const QuotasBindSince uint32 = 19
+
+// AwaitsQuota reports whether the namespace's max-bytes may yet refuse the claim.
+func (c Claim) AwaitsQuota() bool { return c.Pending && c.Limit > 0 }
 
 // ClaimID identifies a claim within its namespace.
 type ClaimID struct {

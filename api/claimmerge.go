@@ -1,6 +1,7 @@
 package api
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -57,6 +58,7 @@ func mergeOptions(older, newer PinOptions) PinOptions {
 	out.Protect = older.Protect || newer.Protect
 	out.Require = mergeRequired(older.Require, newer.Require)
 	out.Avoid = union(older.Avoid, newer.Avoid, MaxTags, func(a, b string) bool { return a == b })
+	out.UserAllocations = union(newer.UserAllocations, older.UserAllocations, math.MaxInt, equalValues)
 	out.Origins = union(newer.Origins, older.Origins, MaxOrigins, multiaddr.Multiaddr.Equal)
 	return out
 }

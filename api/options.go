@@ -34,7 +34,7 @@ type PinOptions struct {
 	Name                 string                `json:"name" codec:"name,omitempty"`
 	Mode                 PinMode               `json:"mode" codec:"mode,omitempty"`
 	ShardSize            uint64                `json:"shard_size" codec:"shard_size,omitempty"`
-	UserAllocations      []peer.ID             `json:"user_allocations" codec:"user_allocations,omitempty"` // preferred holders; applies to one request and is not stored
+	UserAllocations      []peer.ID             `json:"user_allocations" codec:"user_allocations,omitempty"` // the holders that the caller named; they stay while they are well
 	ExpireAt             time.Time             `json:"expire_at" codec:"expire_at,omitempty"`               // when the pin expires; the zero time means never
 	Metadata             map[string]string     `json:"metadata" codec:"metadata,omitempty"`
 	PinUpdate            Cid                   `json:"pin_update" codec:"pin_update,omitempty"` // existing pin whose options and allocations are copied at the time of the request
@@ -47,7 +47,11 @@ type PinOptions struct {
 	MaxSize              Bytes                 `json:"max_size,omitempty"`  // size limit in bytes, above which the pin fails; 0 means no limit
 	Shard                bool                  `json:"shard,omitempty"`     // divide the blocks among the peers; applies to one request, and the pin then has sharding
 	Erasure              Erasure               `json:"erasure,omitempty"`   // like shard, but with parity instead of replicas, such as 4+2
+	Prefer               []peer.ID             `json:"prefer,omitempty"`    // peers to prefer as the first holders; applies to one request
 }
+
+// NamedHoldersSince is the command version that stores UserAllocations. Before it, they work like Prefer.
+const NamedHoldersSince uint32 = 19
 
 // Priority determines the order in which peers fetch queued pins.
 type Priority string
@@ -145,20 +149,11 @@ var Options = []*Option{
 		Write: func(o *PinOptions, q url.Values) { q.Set("shard-size", strconv.FormatUint(o.ShardSize, 10)) },
 	}, func(o *PinOptions) *uint64 { return &o.ShardSize }, equalValues),
 
-	newOption(Option{Key: "user_allocations", Update: OfRequest,
-		Params: []Param{{Name: "user-allocations", Kind: PeerIDs, Means: "peers to prefer as holders",
+	newOption(Option{Key: "user_allocations", Update: Asked,
+		Params: []Param{{Name: "user-allocations", Kind: PeerIDs, Means: "peers to hold the pin; spreading and rebalancing leave their copies alone",
 			Example: "12D3KooWP9gHrt3fAnsRSUiFw2cvJMMR1AJfDoPCWvBNpPtc2mp8",
-			Flag:    "allocations", Short: []string{"allocs"}, Help: "comma-separated names or IDs of `PEERS` to prefer as holders",
-			Read: func(o *PinOptions, in Given) error {
-				for text := range strings.SplitSeq(in.Text, ",") {
-					id, err := DecodePeer(text)
-					if err != nil {
-						return err
-					}
-					o.UserAllocations = append(o.UserAllocations, id)
-				}
-				return nil
-			}}},
+			Flag:    "allocations", Short: []string{"allocs"}, Help: "comma-separated names or IDs of `PEERS` that hold the pin while they are well",
+			Read: func(o *PinOptions, in Given) error { return readPeers(&o.UserAllocations, in) }}},
 		Write: func(o *PinOptions, q url.Values) { q.Set("user-allocations", joinCommas(o.UserAllocations)) },
 	}, func(o *PinOptions) *[]peer.ID { return &o.UserAllocations }, slices.Equal),
 
@@ -261,7 +256,7 @@ var Options = []*Option{
 			Means: "tags that holders must have, such as `region=eu,disk=ssd`; if a tag is listed with several values, any of them matches; " +
 				"default: the peer's setting",
 			Example: "region=eu,disk=ssd",
-			Flag:    "require", Help: "`TAGS` that holders must have, such as region=eu,disk=ssd; other peers are used if needed to reach the minimum replicas",
+			Flag:    "require", Help: "`TAGS` that holders must have, such as region=eu,disk=ssd; no other peer gets a copy",
 			Read: func(o *PinOptions, in Given) error {
 				o.Require = syntax.TagSelectors(in.Text)
 				return nil
@@ -273,7 +268,7 @@ var Options = []*Option{
 	newOption(Option{Key: "avoid", Update: Asked, Since: 3, InMeta: true,
 		Params: []Param{{Name: "avoid", Kind: Words, Means: "tags that holders must not have, such as `zone=attic`; default: the peer's setting",
 			Example: "zone=attic",
-			Flag:    "avoid", Help: "avoid peers with these `TAGS`, such as zone=attic, unless they are needed to reach the minimum replicas",
+			Flag:    "avoid", Help: "give no copy to peers with these `TAGS`, such as zone=attic",
 			Read: func(o *PinOptions, in Given) error {
 				o.Avoid = syntax.TagSelectors(in.Text)
 				return nil
@@ -333,6 +328,24 @@ var Options = []*Option{
 		Check: checkErasure,
 		Write: func(o *PinOptions, q url.Values) { q.Set("erasure", string(o.Erasure)) },
 	}, func(o *PinOptions) *Erasure { return &o.Erasure }, equalValues),
+
+	newOption(Option{Key: "prefer", Update: OfRequest,
+		Params: []Param{{Name: "prefer", Kind: PeerIDs, Means: "peers that have the content, to prefer as the first holders; the copies may move later",
+			Example: "12D3KooWP9gHrt3fAnsRSUiFw2cvJMMR1AJfDoPCWvBNpPtc2mp8",
+			Read:    func(o *PinOptions, in Given) error { return readPeers(&o.Prefer, in) }}},
+		Write: func(o *PinOptions, q url.Values) { q.Set("prefer", joinCommas(o.Prefer)) },
+	}, func(o *PinOptions) *[]peer.ID { return &o.Prefer }, slices.Equal),
+}
+
+func readPeers(ids *[]peer.ID, in Given) error {
+	for text := range strings.SplitSeq(in.Text, ",") {
+		id, err := DecodePeer(text)
+		if err != nil {
+			return err
+		}
+		*ids = append(*ids, id)
+	}
+	return nil
 }
 
 // ParseOrigins parses multiaddrs, each of which must end in /p2p/<id>.

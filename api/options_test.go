@@ -88,7 +88,7 @@ func TestEachOption(t *testing.T) {
 		if got := one.Under(none); !got.Same(one) {
 			t.Errorf("%s: a line that leaves it open gets %+v", option.Key, got)
 		}
-		if strings.Contains(string(plain), `"`+option.Key+`"`) != (option.Since == 0) {
+		if strings.Contains(string(plain), `"`+option.Key+`"`) != (option.Since == 0 && option.Key != "prefer") { // IPFS Cluster lacks that one
 			t.Errorf("%s, of version %d: a pin without it is %s", option.Key, option.Since, plain)
 		}
 		if one.Since() != max(1, option.Since) || one.AsksNew() != (option.Since > 1) {

@@ -239,6 +239,9 @@ func (o *PinOptions) AsksNew() bool {
 // Places reports whether o has placement constraints.
 func (o *PinOptions) Places() bool { return len(o.Require)+len(o.Avoid)+len(o.SpreadBy) > 0 }
 
+// HasTags reports whether o requires or avoids tags.
+func (o *PinOptions) HasTags() bool { return len(o.Require)+len(o.Avoid) > 0 }
+
 func (o PinOptions) optionsVersion() uint32 {
 	version := uint32(1)
 	for _, option := range Options {

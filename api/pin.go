@@ -46,6 +46,7 @@ type Pin struct {
 	MaxDepth    int       `json:"max_depth"`                             // the mode as a number of levels kept below the root; -1 for the entire DAG
 	Reference   *Cid      `json:"reference" codec:"reference,omitempty"` // always null; present for IPFS Cluster clients
 	Timestamp   time.Time `json:"timestamp"`                             // when the pin was last requested, in microsecond precision (seconds for some imported pins)
+	Renewed     time.Time `json:"-" codec:",omitempty"`                  // when it was last requested again; zero if never
 	Revision    uint64    `json:"revision,omitempty"`                    // log index of the last change; 0 if the pin was never stored
 	Inherited   Inherited `json:"-"`                                     // which options came from the cluster policy
 

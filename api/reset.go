@@ -75,7 +75,10 @@ func (r Reset) Apply(o PinOptions) PinOptions {
 // replication factor that is not set moves only as far as the other requires. The expiry is always that of the request.
 func (o PinOptions) Amended(requested PinOptions) PinOptions {
 	out := o.Under(requested)
-	out.UserAllocations, out.PinUpdate, out.ExpireAt = requested.UserAllocations, requested.PinUpdate, requested.ExpireAt
+	out.Prefer, out.PinUpdate, out.ExpireAt = requested.Prefer, requested.PinUpdate, requested.ExpireAt
+	if requested.InShards() { // each shard gets its own holders
+		out.UserAllocations = nil
+	}
 	switch lo, hi := &out.ReplicationFactorMin, &out.ReplicationFactorMax; {
 	case *lo == 0 && *hi > 0 && o.ReplicationFactorMin > 0:
 		*lo = min(o.ReplicationFactorMin, *hi)

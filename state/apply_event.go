@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"errors"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
@@ -52,8 +53,13 @@ func (t *tx) pinAccepted(c []byte, ref layout.ClaimRef, options *statepb.Pin, ex
 		t.meta.LastSuperseding = t.index
 	}
 	event := pinEvent(statepb.EventType_PIN_ACCEPTED, c, ref, options, at)
-	t.events.awaited = append(t.events.awaited, &statepb.AwaitedPin{Position: uint32(len(t.events.events)), Namespace: event.Namespace,
-		Cid: c, Key: event.Key, Name: event.Name, Created: options.GetTimestamp(), Micros: options.Micros})
+	awaited := &statepb.AwaitedPin{Position: uint32(len(t.events.events)), Namespace: event.Namespace,
+		Cid: c, Key: event.Key, Name: event.Name, Created: options.GetTimestamp(), Micros: options.Micros}
+	if options.RenewedMicros != 0 {
+		renewed := time.UnixMicro(options.RenewedMicros)
+		awaited.Created, awaited.Micros = renewed.Unix(), uint32(renewed.Nanosecond()/int(time.Microsecond))
+	}
+	t.events.awaited = append(t.events.awaited, awaited)
 	t.events.add(event)
 }
 

@@ -50,6 +50,10 @@ type PinCommand struct {
 // Version returns the lowest command version that can express the pin and its audit record.
 func (c PinCommand) Version() uint32 {
 	switch {
+	case len(c.Pin.UserAllocations) > 0:
+		return api.NamedHoldersSince
+	case !c.Pin.Renewed.IsZero():
+		return api.RenewedSince
 	case c.Sharding != nil || c.createsShard():
 		return shardingVersion(c.Sharding.toProto(), c.pinToProto())
 	case c.Action != "":
@@ -339,7 +343,11 @@ func requiredVersion(c *statepb.Command) uint32 {
 	case *statepb.Command_Record:
 		return max(RecordsSince, claimShardingVersion(op.Record.GetUnclaim()))
 	case *statepb.Command_Stripe:
-		return api.ErasureSince
+		version := api.ErasureSince
+		for _, shard := range op.Stripe.GetShards() {
+			version = max(version, lastRequestVersion(shard))
+		}
+		return version
 	case *statepb.Command_TrimAudit:
 		return TrimAuditCommand{Through: op.TrimAudit.GetThrough()}.Version()
 	case *statepb.Command_SettlePins, *statepb.Command_RecordEvents, *statepb.Command_RenewEventIds,
@@ -370,8 +378,19 @@ func requiredVersion(c *statepb.Command) uint32 {
 	return firstVersion
 }
 
+// lastRequestVersion returns the command version that the named holders and the renewal of a pin need, or 0.
+func lastRequestVersion(pin *statepb.Pin) uint32 {
+	switch {
+	case len(pin.GetNamed()) > 0:
+		return api.NamedHoldersSince
+	case pin.GetRenewedMicros() != 0:
+		return api.RenewedSince
+	}
+	return 0
+}
+
 func pinRequiredVersion(op *statepb.PinOp) uint32 {
-	if version := shardingVersion(op.GetSharding(), op.GetPin()); version > 0 {
+	if version := max(lastRequestVersion(op.GetPin()), shardingVersion(op.GetSharding(), op.GetPin())); version > 0 {
 		return version
 	}
 	switch pin := op.GetPin(); {

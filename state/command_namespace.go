@@ -140,6 +140,13 @@ type TrimAuditCommand struct {
 
 // Version returns the command version that introduced this command.
 func (c ClaimCommand) Version() uint32 {
+	if c.Pin != nil && len(c.Pin.UserAllocations) > 0 ||
+		slices.ContainsFunc(c.Put, func(claim api.Claim) bool { return len(claim.Options.UserAllocations) > 0 }) {
+		return api.NamedHoldersSince
+	}
+	if c.Pin != nil && !c.Pin.Renewed.IsZero() || slices.ContainsFunc(c.Put, func(claim api.Claim) bool { return !claim.Renewed.IsZero() }) {
+		return api.RenewedSince
+	}
 	if slices.ContainsFunc(c.Put, func(claim api.Claim) bool { return claim.Form != "" }) {
 		return api.PromisesSince
 	}

@@ -80,12 +80,12 @@ func usesErasure(s *statepb.Sharding) bool {
 }
 
 func claimShardingVersion(op *statepb.ClaimOp) uint32 {
-	version := shardingVersion(op.GetSharding(), op.GetPin())
+	version := max(shardingVersion(op.GetSharding(), op.GetPin()), lastRequestVersion(op.GetPin()))
 	for _, claim := range op.GetPut() {
 		if len(claim.GetForm()) > 0 {
-			return api.PromisesSince
+			version = max(version, api.PromisesSince)
 		}
-		version = max(version, shardingVersion(nil, claim.GetOptions()))
+		version = max(version, shardingVersion(nil, claim.GetOptions()), lastRequestVersion(claim.GetOptions()))
 	}
 	return version
 }

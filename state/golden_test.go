@@ -38,7 +38,7 @@ func goldenCommands(t testing.TB) map[string][]goldenCommand {
 		"v11-replace": goldenReplaceCommands(), "v12-customers": goldenCustomerCommands(), "v13-names": goldenNameChargeCommands(),
 		"v14-trash": goldenTrashCommands(), "v15-trash": goldenPendingTrashCommands(), "v16-shards": goldenShardCommands(),
 		"v17-stripes": goldenStripeCommands(), "v18-namespaces": goldenTrashChargeCommands(), "v18-forms": goldenFormCommands(),
-		"v18-sites": goldenSiteCommands()}
+		"v18-sites": goldenSiteCommands(), "v19-requests": goldenRequestCommands()}
 }
 
 func goldenCommands2(t testing.TB) []goldenCommand {

@@ -43,14 +43,18 @@ func TestEveryOptionIsKept(t *testing.T) {
 	}
 	before := hashOf(plain)
 	for _, option := range api.Options {
-		if one := plain; option.Key != "user_allocations" && option.Key != "shard" && option.Key != "erasure" { // these apply to one request only
+		if one := plain; option.Key != "prefer" && option.Key != "shard" && option.Key != "erasure" { // these apply to one request only
 			option.Copy(&one.PinOptions, &every)
 			if hashOf(one) == before {
 				t.Errorf("INV-HASH: %s makes no difference", option.Key)
 			}
 			command := state.PinCommand{Pin: one, At: epoch}
-			if version := command.Encode()[1]; uint32(version) != one.Since() || command.Version() != one.Since() {
-				t.Errorf("%s is in commands of version %d, and came with %d", option.Key, version, one.Since())
+			since := one.Since()
+			if len(one.UserAllocations) > 0 { // a request could name holders before they were stored
+				since = api.NamedHoldersSince
+			}
+			if version := command.Encode()[1]; uint32(version) != since || command.Version() != since {
+				t.Errorf("%s is in commands of version %d, and came with %d", option.Key, version, since)
 			}
 		}
 	}

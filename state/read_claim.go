@@ -20,7 +20,7 @@ import (
 // namespace, with an empty key and the pin's options.
 func PlainClaim(pin api.Pin) api.Claim {
 	return api.Claim{Namespace: api.DefaultNamespace, ID: api.ClaimID{Cid: pin.Cid}, Options: pin.PinOptions,
-		Inherited: pin.Inherited, Created: pin.Timestamp}
+		Inherited: pin.Inherited, Created: pin.Timestamp, Renewed: pin.Renewed}
 }
 
 // HasClaims reports whether the pinset has any claim record. It does not access the disk.

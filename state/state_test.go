@@ -140,7 +140,7 @@ func code(err *api.Error) api.Code {
 func TestPinAndUnpin(t *testing.T) {
 	p := open(t, vfs.NewMem(), "pinset")
 	pin := testPin(1, testPeer(1), testPeer(2))
-	pin.UserAllocations = []peer.ID{testPeer(3)}
+	pin.Prefer = []peer.ID{testPeer(3)}
 	pin.ExpireAt = epoch.Add(time.Hour + 300*time.Millisecond)
 	pin.Metadata = map[string]string{"b": "2", "a": "1", "": "\xff"}
 	pin.Origins = []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/1.2.3.4/tcp/4001/p2p/" + testPeer(7).String())}
@@ -148,7 +148,7 @@ func TestPinAndUnpin(t *testing.T) {
 
 	stored := apply(t, p, 7, state.PinCommand{Pin: pin, At: epoch.Add(500 * time.Millisecond), RequestID: "r"}.Encode())[0]
 	want := pin
-	want.UserAllocations, want.Revision, want.Timestamp, want.ExpireAt = nil, 7, epoch, epoch.Add(time.Hour)
+	want.Prefer, want.Revision, want.Timestamp, want.ExpireAt = nil, 7, epoch, epoch.Add(time.Hour)
 	assertPin(t, stored.Pin, want)
 	if stored.Err != nil || stored.Index != 7 || stored.Repeat {
 		t.Errorf("result %+v", stored)

@@ -37,6 +37,6 @@ func EveryOption(t testing.TB) api.PinOptions {
 
 // Stored returns o without the options that the pinset does not store.
 func Stored(o api.PinOptions) api.PinOptions {
-	o.UserAllocations = nil
+	o.Prefer = nil
 	return o
 }

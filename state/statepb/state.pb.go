@@ -2916,24 +2916,26 @@ type Pin struct {
 	ReplicationMax int32                  `protobuf:"zigzag32,8,opt,name=replication_max,json=replicationMax,proto3" json:"replication_max,omitempty"`
 	Name           []byte                 `protobuf:"bytes,9,opt,name=name,proto3" json:"name,omitempty"`
 	ShardSize      uint64                 `protobuf:"varint,10,opt,name=shard_size,json=shardSize,proto3" json:"shard_size,omitempty"`
-	ExpireAt       *int64                 `protobuf:"zigzag64,11,opt,name=expire_at,json=expireAt,proto3,oneof" json:"expire_at,omitempty"`      // unix seconds; absent if it never expires
-	Timestamp      *int64                 `protobuf:"zigzag64,12,opt,name=timestamp,proto3,oneof" json:"timestamp,omitempty"`                    // unix seconds; in a command, defaults to PinOp.at
-	Metadata       []*KeyValue            `protobuf:"bytes,13,rep,name=metadata,proto3" json:"metadata,omitempty"`                               // sorted by key
-	PinUpdate      []byte                 `protobuf:"bytes,14,opt,name=pin_update,json=pinUpdate,proto3" json:"pin_update,omitempty"`            // CID
-	Origins        [][]byte               `protobuf:"bytes,15,rep,name=origins,proto3" json:"origins,omitempty"`                                 // multiaddrs
-	Priority       Priority               `protobuf:"varint,16,opt,name=priority,proto3,enum=holdfast.state.Priority" json:"priority,omitempty"` // since version 2
-	Protect        bool                   `protobuf:"varint,17,opt,name=protect,proto3" json:"protect,omitempty"`                                // since version 2; unpinning requires force
-	Require        [][]byte               `protobuf:"bytes,18,rep,name=require,proto3" json:"require,omitempty"`                                 // since version 3; TAG=VALUE
-	Avoid          [][]byte               `protobuf:"bytes,19,rep,name=avoid,proto3" json:"avoid,omitempty"`                                     // since version 3; TAG=VALUE
-	SpreadBy       [][]byte               `protobuf:"bytes,20,rep,name=spread_by,json=spreadBy,proto3" json:"spread_by,omitempty"`               // since version 3; tag names
-	Inherited      uint32                 `protobuf:"varint,21,opt,name=inherited,proto3" json:"inherited,omitempty"`                            // since version 4; bits: 1 replication, 2 require, 4 avoid
-	Micros         uint32                 `protobuf:"varint,22,opt,name=micros,proto3" json:"micros,omitempty"`                                  // since version 5; fraction of timestamp, below 1,000,000; 0 if unknown
-	MaxSize        uint64                 `protobuf:"varint,23,opt,name=max_size,json=maxSize,proto3" json:"max_size,omitempty"`                 // since version 7; in bytes; 0 means no limit
-	Claimed        bool                   `protobuf:"varint,24,opt,name=claimed,proto3" json:"claimed,omitempty"`                                // since version 8; values only; the pin has claim records
-	Namespace      []byte                 `protobuf:"bytes,25,opt,name=namespace,proto3" json:"namespace,omitempty"`                             // since version 8; values only; of the oldest claim, or empty if the default namespace has one
-	Sharding       *Sharding              `protobuf:"bytes,26,opt,name=sharding,proto3" json:"sharding,omitempty"`                               // since version 16; values only
-	ShardOf        []byte                 `protobuf:"bytes,27,opt,name=shard_of,json=shardOf,proto3" json:"shard_of,omitempty"`                  // since version 16; layout ID; in a command, only if it creates the shard
-	Stripe         *Stripe                `protobuf:"bytes,28,opt,name=stripe,proto3" json:"stripe,omitempty"`                                   // since version 17; in a command, only if it creates the shard
+	ExpireAt       *int64                 `protobuf:"zigzag64,11,opt,name=expire_at,json=expireAt,proto3,oneof" json:"expire_at,omitempty"`          // unix seconds; absent if it never expires
+	Timestamp      *int64                 `protobuf:"zigzag64,12,opt,name=timestamp,proto3,oneof" json:"timestamp,omitempty"`                        // unix seconds; in a command, defaults to PinOp.at
+	Metadata       []*KeyValue            `protobuf:"bytes,13,rep,name=metadata,proto3" json:"metadata,omitempty"`                                   // sorted by key
+	PinUpdate      []byte                 `protobuf:"bytes,14,opt,name=pin_update,json=pinUpdate,proto3" json:"pin_update,omitempty"`                // CID
+	Origins        [][]byte               `protobuf:"bytes,15,rep,name=origins,proto3" json:"origins,omitempty"`                                     // multiaddrs
+	Priority       Priority               `protobuf:"varint,16,opt,name=priority,proto3,enum=holdfast.state.Priority" json:"priority,omitempty"`     // since version 2
+	Protect        bool                   `protobuf:"varint,17,opt,name=protect,proto3" json:"protect,omitempty"`                                    // since version 2; unpinning requires force
+	Require        [][]byte               `protobuf:"bytes,18,rep,name=require,proto3" json:"require,omitempty"`                                     // since version 3; TAG=VALUE
+	Avoid          [][]byte               `protobuf:"bytes,19,rep,name=avoid,proto3" json:"avoid,omitempty"`                                         // since version 3; TAG=VALUE
+	SpreadBy       [][]byte               `protobuf:"bytes,20,rep,name=spread_by,json=spreadBy,proto3" json:"spread_by,omitempty"`                   // since version 3; tag names
+	Inherited      uint32                 `protobuf:"varint,21,opt,name=inherited,proto3" json:"inherited,omitempty"`                                // since version 4; bits: 1 replication, 2 require, 4 avoid
+	Micros         uint32                 `protobuf:"varint,22,opt,name=micros,proto3" json:"micros,omitempty"`                                      // since version 5; fraction of timestamp, below 1,000,000; 0 if unknown
+	MaxSize        uint64                 `protobuf:"varint,23,opt,name=max_size,json=maxSize,proto3" json:"max_size,omitempty"`                     // since version 7; in bytes; 0 means no limit
+	Claimed        bool                   `protobuf:"varint,24,opt,name=claimed,proto3" json:"claimed,omitempty"`                                    // since version 8; values only; the pin has claim records
+	Namespace      []byte                 `protobuf:"bytes,25,opt,name=namespace,proto3" json:"namespace,omitempty"`                                 // since version 8; values only; of the oldest claim, or empty if the default namespace has one
+	Sharding       *Sharding              `protobuf:"bytes,26,opt,name=sharding,proto3" json:"sharding,omitempty"`                                   // since version 16; values only
+	ShardOf        []byte                 `protobuf:"bytes,27,opt,name=shard_of,json=shardOf,proto3" json:"shard_of,omitempty"`                      // since version 16; layout ID; in a command, only if it creates the shard
+	Stripe         *Stripe                `protobuf:"bytes,28,opt,name=stripe,proto3" json:"stripe,omitempty"`                                       // since version 17; in a command, only if it creates the shard
+	Named          [][]byte               `protobuf:"bytes,29,rep,name=named,proto3" json:"named,omitempty"`                                         // since version 19; peer IDs of the holders that the caller named
+	RenewedMicros  int64                  `protobuf:"zigzag64,30,opt,name=renewed_micros,json=renewedMicros,proto3" json:"renewed_micros,omitempty"` // since version 19; unix microseconds of the last repeated request; 0 if none
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -3162,6 +3164,20 @@ func (x *Pin) GetStripe() *Stripe {
 		return x.Stripe
 	}
 	return nil
+}
+
+func (x *Pin) GetNamed() [][]byte {
+	if x != nil {
+		return x.Named
+	}
+	return nil
+}
+
+func (x *Pin) GetRenewedMicros() int64 {
+	if x != nil {
+		return x.RenewedMicros
+	}
+	return 0
 }
 
 // Stripe lists shards that can rebuild one another.
@@ -7137,7 +7153,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x04from\x18\x04 \x01(\fR\x04from\"2\n" +
 	"\bKeyValue\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value\"\xbf\a\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\"\xfc\a\n" +
 	"\x03Pin\x12\x10\n" +
 	"\x03cid\x18\x01 \x01(\fR\x03cid\x12 \n" +
 	"\vallocations\x18\x02 \x03(\fR\vallocations\x12\x18\n" +
@@ -7169,7 +7185,9 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\tnamespace\x18\x19 \x01(\fR\tnamespace\x124\n" +
 	"\bsharding\x18\x1a \x01(\v2\x18.holdfast.state.ShardingR\bsharding\x12\x19\n" +
 	"\bshard_of\x18\x1b \x01(\fR\ashardOf\x12.\n" +
-	"\x06stripe\x18\x1c \x01(\v2\x16.holdfast.state.StripeR\x06stripeB\f\n" +
+	"\x06stripe\x18\x1c \x01(\v2\x16.holdfast.state.StripeR\x06stripe\x12\x14\n" +
+	"\x05named\x18\x1d \x03(\fR\x05named\x12%\n" +
+	"\x0erenewed_micros\x18\x1e \x01(\x12R\rrenewedMicrosB\f\n" +
 	"\n" +
 	"_expire_atB\f\n" +
 	"\n" +

@@ -173,7 +173,19 @@ func (h *hasher) pin(pin *statepb.Pin) error {
 		h.bytes(pin.Namespace)
 	}
 	h.sharding(pin)
+	h.lastRequest(pin)
 	return nil
+}
+
+func (h *hasher) lastRequest(pin *statepb.Pin) {
+	if len(pin.Named) > 0 {
+		h.bytes([]byte("named"))
+		h.list(pin.Named)
+	}
+	if pin.RenewedMicros != 0 {
+		h.bytes([]byte("renewed"))
+		h.signed(pin.RenewedMicros)
+	}
 }
 
 func (h *hasher) sharding(pin *statepb.Pin) {

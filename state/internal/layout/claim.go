@@ -20,7 +20,7 @@ import (
 func ClaimToProto(c api.Claim) *statepb.Claim {
 	out := &statepb.Claim{
 		Namespace: []byte(c.Namespace), Key: []byte(c.ID.Key), Creator: []byte(c.Creator),
-		Options: PinToProto(api.Pin{PinOptions: c.Options, Inherited: c.Inherited, Timestamp: c.Created}),
+		Options: PinToProto(api.Pin{PinOptions: c.Options, Inherited: c.Inherited, Timestamp: c.Created, Renewed: c.Renewed}),
 		Pending: c.Pending, Bytes: c.Bytes, Limit: c.Limit, Trashed: trashedToProto(c.Trashed), Form: []byte(c.Form),
 	}
 	if exempt := min(c.Exempt, c.Bytes, maxExempt); exempt > 0 && !c.Pending {
@@ -41,7 +41,7 @@ func ClaimFromProto(c cid.Cid, in *statepb.Claim) (api.Claim, error) {
 	}
 	out := api.Claim{
 		Namespace: string(in.Namespace), ID: api.ClaimID{Cid: options.Cid, Key: string(in.Key)}, Creator: string(in.Creator),
-		Options: options.PinOptions, Inherited: options.Inherited, Created: options.Timestamp, Form: api.Form(in.Form),
+		Options: options.PinOptions, Inherited: options.Inherited, Created: options.Timestamp, Renewed: options.Renewed, Form: api.Form(in.Form),
 		Pending: in.Pending, Bytes: in.Bytes, Limit: in.Limit, Fallback: in.Fallback, Trashed: trashedFromProto(in.Trashed),
 	}
 	if out.Exempt = Exempt(in); out.Exempt > 0 {
@@ -180,13 +180,13 @@ func PlainClaim(pin *statepb.Pin) *statepb.Claim {
 }
 
 // OptionsOf returns a shallow copy of p with only the fields that a claim stores: the user's
-// options and the creation time.
+// options and its times.
 func OptionsOf(p *statepb.Pin) *statepb.Pin {
 	return &statepb.Pin{
 		Mode: p.Mode, ReplicationMin: p.ReplicationMin, ReplicationMax: p.ReplicationMax, Name: p.Name, ShardSize: p.ShardSize,
 		ExpireAt: p.ExpireAt, Timestamp: p.Timestamp, Micros: p.Micros, Metadata: p.Metadata, PinUpdate: p.PinUpdate, Origins: p.Origins,
 		Priority: p.Priority, Protect: p.Protect, Require: p.Require, Avoid: p.Avoid, SpreadBy: p.SpreadBy,
-		Inherited: p.Inherited, MaxSize: p.MaxSize,
+		Inherited: p.Inherited, MaxSize: p.MaxSize, Named: p.Named, RenewedMicros: p.RenewedMicros,
 	}
 }
 
@@ -219,6 +219,11 @@ func View(c cid.Cid, pin *statepb.Pin, claims []*statepb.Claim, peers []peer.ID)
 	key := ShownClaim(claims).Key
 	shown := own[slices.IndexFunc(own, func(claim api.Claim) bool { return claim.ID.Key == string(key) })]
 	view.MaxDepth, view.Timestamp = view.Mode.MaxDepth(), shown.Created
+	for i := range own {
+		if own[i].Renewed.After(view.Renewed) {
+			view.Renewed = own[i].Renewed
+		}
+	}
 	if own[0].Namespace != api.DefaultNamespace {
 		view.Namespace = own[0].Namespace
 	}

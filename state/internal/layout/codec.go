@@ -45,7 +45,7 @@ func priorityOf(stored statepb.Priority) api.Priority {
 	return ""
 }
 
-// PinToProto converts a pin for use in a command. It omits UserAllocations, which only apply to one
+// PinToProto converts a pin for use in a command. It omits the options that only apply to one
 // request, and Sharding, ShardOf and Stripe, which Apply sets.
 func PinToProto(p api.Pin) *statepb.Pin {
 	out := &statepb.Pin{
@@ -79,6 +79,10 @@ func PinToProto(p api.Pin) *statepb.Pin {
 	for _, origin := range p.Origins {
 		out.Origins = append(out.Origins, origin.Bytes())
 	}
+	if !p.Renewed.IsZero() {
+		out.RenewedMicros = p.Renewed.UnixMicro()
+	}
+	out.Named = bytesOf(p.UserAllocations)
 	out.Require, out.Avoid, out.SpreadBy = bytesOf(p.Require), bytesOf(p.Avoid), bytesOf(p.SpreadBy)
 	for bit, inherited := range []bool{p.Inherited.Replication, p.Inherited.Require, p.Inherited.Avoid} {
 		if inherited {
@@ -93,7 +97,7 @@ func KnownMode(mode statepb.Mode) bool {
 	return mode >= statepb.Mode_RECURSIVE && mode <= api.MaxPinDepth+1
 }
 
-func bytesOf(texts []string) [][]byte {
+func bytesOf[T ~string](texts []T) [][]byte {
 	var out [][]byte
 	for _, text := range texts {
 		out = append(out, []byte(text))
@@ -101,12 +105,20 @@ func bytesOf(texts []string) [][]byte {
 	return out
 }
 
-func textsOf(list [][]byte) []string {
-	var out []string
+func textsOf[T ~string](list [][]byte) []T {
+	var out []T
 	for _, text := range list {
-		out = append(out, string(text))
+		out = append(out, T(text))
 	}
 	return out
+}
+
+// renewedAt returns when a pin was last requested again, or the zero time.
+func renewedAt(pin *statepb.Pin) time.Time {
+	if pin.RenewedMicros == 0 {
+		return time.Time{}
+	}
+	return time.UnixMicro(pin.RenewedMicros).UTC()
 }
 
 // PinFromProto converts a stored pin. peers is the peer table: number n is at index n-1.
@@ -126,16 +138,18 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 			Name:                 string(in.Name),
 			Mode:                 api.ModeRecursive,
 			ShardSize:            in.ShardSize,
+			UserAllocations:      textsOf[peer.ID](in.Named),
 			ExpireAt:             timeOf(in.ExpireAt),
 			Protect:              in.Protect,
-			Require:              textsOf(in.Require),
-			Avoid:                textsOf(in.Avoid),
-			SpreadBy:             textsOf(in.SpreadBy),
+			Require:              textsOf[string](in.Require),
+			Avoid:                textsOf[string](in.Avoid),
+			SpreadBy:             textsOf[string](in.SpreadBy),
 			MaxSize:              api.Bytes(in.MaxSize),
 		},
 		Cid:       api.NewCid(c),
 		Type:      name,
 		Timestamp: CreatedAt(in),
+		Renewed:   renewedAt(in),
 		Revision:  in.Revision,
 		Claimed:   in.Claimed,
 		Namespace: string(in.Namespace),
@@ -155,20 +169,28 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 		out.Priority = priorityOf(in.Priority)
 	}
 	out.MaxDepth = out.Mode.MaxDepth()
-	if len(in.Holders) > 0 {
-		out.Allocations = make([]peer.ID, 0, len(in.Holders))
-	}
-	for _, number := range in.Holders {
-		if number == EveryPeer || int(number) > len(peers) {
-			return api.Pin{}, fmt.Errorf("pin %s is allocated to peer number %d, which is not in the peer table", c, number)
-		}
-		out.Allocations = append(out.Allocations, peers[number-1])
+	if out.Allocations, err = holdersFromProto(c, in.Holders, peers); err != nil {
+		return api.Pin{}, err
 	}
 	out.Metadata, out.Origins = metadataFromProto(in.Metadata), addrsFromProto(in.Origins)
 	if err := out.PinUpdate.UnmarshalBinary(in.PinUpdate); err != nil {
 		return api.Pin{}, fmt.Errorf("pin %s has an invalid pin-update CID: %w", c, err)
 	}
 	return out, nil
+}
+
+func holdersFromProto(c cid.Cid, numbers []uint32, peers []peer.ID) ([]peer.ID, error) {
+	if len(numbers) == 0 {
+		return nil, nil
+	}
+	holders := make([]peer.ID, len(numbers))
+	for i, number := range numbers {
+		if number == EveryPeer || int(number) > len(peers) {
+			return nil, fmt.Errorf("pin %s is allocated to peer number %d, which is not in the peer table", c, number)
+		}
+		holders[i] = peers[number-1]
+	}
+	return holders, nil
 }
 
 func metadataFromProto(in []*statepb.KeyValue) map[string]string {
@@ -320,7 +342,7 @@ func PolicyFromProto(in *statepb.Policy) api.PolicyOrder {
 	}
 	out := api.PolicyOrder{Since: time.Unix(in.Since, 0).UTC(), FromMin: int(in.FromMin), FromMax: int(in.FromMax),
 		Policy: api.Policy{ReplicationFactorMin: int(in.ReplicationMin), ReplicationFactorMax: int(in.ReplicationMax),
-			Require: textsOf(in.Require), Avoid: textsOf(in.Avoid), SpreadBy: textsOf(in.SpreadBy)}}
+			Require: textsOf[string](in.Require), Avoid: textsOf[string](in.Avoid), SpreadBy: textsOf[string](in.SpreadBy)}}
 	if in.Ended != 0 {
 		out.Ended = time.Unix(in.Ended, 0).UTC()
 	}
