@@ -103,11 +103,11 @@ func TestModes(t *testing.T) {
 			if c.pins == 1 && !slices.Equal(w.pins[0].Allocations, c.stored) {
 				t.Errorf("pin %+v", w.pins[0])
 			}
-			if (params.Local || params.Near) && !slices.Equal(w.asked[0].UserAllocations, []peer.ID{self}) {
-				t.Errorf("asked for %v", w.asked[0].UserAllocations)
+			if (params.Local || params.Near) && !slices.Equal(w.asked[0].Prefer, []peer.ID{self}) {
+				t.Errorf("asked for %v", w.asked[0].Prefer)
 			}
-			if c.pins == 1 && w.pins[0].Options.UserAllocations != nil {
-				t.Errorf("content that others hold already would move: %v", w.pins[0].Options.UserAllocations)
+			if c.pins == 1 && w.pins[0].Options.Prefer != nil {
+				t.Errorf("content that others hold already would move: %v", w.pins[0].Options.Prefer)
 			}
 		})
 	}

@@ -56,7 +56,7 @@ func (w *reusing) Allocate(ctx context.Context, options api.PinOptions) (api.Pla
 	if len(options.Require) > 0 && !api.CallerOf(ctx).May(api.ScopeAdmin) {
 		return api.Placement{}, api.Errorf(api.CodeForbidden, "omit require")
 	}
-	peers := slices.Concat(options.UserAllocations, affinity.Of(ctx), []peer.ID{self, third})
+	peers := slices.Concat(options.UserAllocations, options.Prefer, affinity.Of(ctx), []peer.ID{self, third})
 	w.placement.Peers = slices.DeleteFunc(peers, func(id peer.ID) bool { return id == "gone" })[:2]
 	return w.tenant.Allocate(ctx, options)
 }

@@ -186,8 +186,8 @@ func (s *sink) allocate(ctx context.Context) (api.Placement, error) {
 	if may := deps.Peer.MayEstimate; may != nil && s.received <= smallAdd && !params.InShards() && may() {
 		ctx = affinity.WithEstimate(ctx)
 	}
-	if (params.Local || params.Near && len(s.affinity) == 0) && len(options.UserAllocations) == 0 {
-		options.UserAllocations = []peer.ID{deps.Self}
+	if (params.Local || params.Near && len(s.affinity) == 0) && len(options.UserAllocations)+len(options.Prefer) == 0 {
+		options.Prefer = []peer.ID{deps.Self}
 	} else if s.base == nil {
 		return deps.Cluster.Allocate(ctx, options)
 	}
@@ -203,7 +203,7 @@ func (s *sink) allocate(ctx context.Context) (api.Placement, error) {
 }
 
 func choosesPlacement(o api.PinOptions) bool {
-	return o.ReplicationFactorMin != 0 || o.ReplicationFactorMax != 0 || len(o.UserAllocations)+len(o.Require)+len(o.Avoid)+len(o.SpreadBy) > 0
+	return o.ReplicationFactorMin != 0 || o.ReplicationFactorMax != 0 || len(o.UserAllocations)+len(o.Prefer) > 0 || o.Places()
 }
 
 func (s *sink) flush(ctx context.Context) error {

@@ -2,7 +2,7 @@ package adder
 
 import (
 	"context"
-	"time"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -34,6 +34,9 @@ func (s *sink) placementOptions() api.PinOptions {
 		return asked
 	}
 	options := asked.Updating(s.base.PinOptions)
+	if len(asked.UserAllocations) == 0 { // the base may name peers that have left since
+		options.UserAllocations, options.Prefer = nil, slices.Concat(options.UserAllocations, options.Prefer)
+	}
 	options.ExpireAt = asked.ExpireAt // the leader renews the lifetime
 	if s.meter != nil {               // it also lowers inherited factors to the quota, where it would refuse requested ones
 		namespace, _ := s.adder.deps.Namespace(s.meter.quota.namespace)
@@ -53,11 +56,8 @@ func (s *sink) pinOptions(root api.Cid) api.PinOptions {
 		options.PinUpdate = api.Cid{}
 	}
 	// If the root is already pinned, the leader takes an unset expiry for "never".
-	if base != nil && options.ExpireAt.IsZero() && !base.ExpireAt.IsZero() {
-		options.ExpireAt = base.ExpireAt
-		if age := s.plan.wall().Sub(base.Timestamp.Truncate(time.Second)); age > 0 && !base.Timestamp.IsZero() {
-			options.ExpireAt = base.ExpireAt.Add(age)
-		}
+	if base != nil && options.ExpireAt.IsZero() {
+		options.ExpireAt = base.InheritedExpiry(s.plan.wall())
 	}
 	return options
 }

@@ -88,7 +88,7 @@ func (b *Balance) Imbalance() float64 {
 
 // Give picks a destination for the replica on from, and accounts for the move. The destination
 // stays below the mean fill, meets the pin's constraints, and shares no more failure domains with
-// the other holders than from does. The least overlap wins, then the highest score.
+// the other holders than from does. The least overlap wins, then the highest score. A named holder gives nothing.
 func (b *Balance) Give(r Request, from peer.ID, bytes uint64) (to peer.ID, found bool) {
 	if to, found = b.Destination(r, from, bytes); found {
 		b.used[b.peers.at[from]] -= float64(bytes)
@@ -105,7 +105,7 @@ func (b *Balance) Destination(r Request, from peer.ID, bytes uint64) (to peer.ID
 	}
 	r.Bytes = bytes
 	s := newPlacement(b.peers, r)
-	if s.stripeIsBusy() {
+	if s.stripeIsBusy() || s.isNamed(source) {
 		return "", false
 	}
 	for i := range s.holders {

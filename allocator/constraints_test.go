@@ -26,7 +26,8 @@ func TestConstraints(t *testing.T) {
 		{name: "one of two values", min: 1, max: 4, require: "zone=x,zone=y", peers: "a@x b@y c@z d", want: "a b"},
 		{name: "both of two tags", min: 1, max: 4, require: "zone=x,rack=1", peers: "a@x/1 b@x/2 c@y/1", want: "a"},
 		{name: "avoided", min: 1, max: 4, avoid: "zone=x,rack=2", peers: "a@x b@y/1 c@y/2 d", want: "b d"},
-		{name: "others come up to the minimum", min: 2, max: 3, require: "zone=x", peers: "a@x b@y b@y", want: "a b", unmet: "b"},
+		{name: "too few for the minimum", min: 2, max: 3, require: "zone=x", peers: "a@x b@y"},
+		{name: "no other peer replaces a violating holder", min: 2, max: 3, require: "zone=x", have: "b", peers: "a@x b@y c@y", want: "a b", unmet: "b"},
 		{name: "a violating holder goes once others have it", min: 1, max: 2, avoid: "zone=x", have: "a b", peers: "a@x b@y c@y", want: "a b c", misplaced: "a"},
 		{name: "and when there are enough without it", min: 1, max: 2, avoid: "zone=x", have: "a b", peers: "a@x b@y", want: "a b", misplaced: "a"},
 		{name: "below the minimum no holder is dropped", min: 2, max: 3, require: "zone=z", have: "a b c", peers: "a@x b@x c@x d@x", want: "a b c", unmet: "a b c"},
@@ -37,8 +38,8 @@ func TestConstraints(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			got, err := place(allocator.Request{Cid: testCid(1), Min: test.min, Max: test.max, Have: ids(test.have),
 				Require: list(test.require), Avoid: list(test.avoid), SpreadBy: list(test.spreadBy)}, candidates(test.peers))
-			if err != nil {
-				t.Fatal(err)
+			if errors.Is(err, api.ErrNotEnoughPeers) != (test.want == "") {
+				t.Fatalf("%+v, %v", got, err)
 			}
 			if !sameSet(got.Allocations, ids(test.want)) || !sameSet(got.Unmet, ids(test.unmet)) {
 				t.Errorf("%+v, want %v with unmet %v", got, ids(test.want), ids(test.unmet))

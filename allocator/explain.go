@@ -129,6 +129,9 @@ func (s *placement) verdictText(c choice) string {
 		if holder := &s.all[c.peer]; !holder.Usable && holder.Why != "" {
 			return "kept: it was chosen before, and stays a holder for now although " + holder.Why
 		}
+		if s.isNamed(c.peer) {
+			return "kept: the pin names it, and it is up"
+		}
 		return "kept: it was chosen before, and is up"
 	case keptAbsent:
 		return "kept: it is not live, but no peer can replace it"
@@ -142,8 +145,6 @@ func (s *placement) verdictText(c choice) string {
 		return "kept: the pin is moving off it, and it stays a holder until other peers have a copy"
 	case keptViolating:
 		return "kept: its tags do not meet the pin's constraints, but too few peers do"
-	case chosenViolating:
-		return "chosen: its tags do not meet the pin's constraints, but too few peers do"
 	case chosenPreferred:
 		return "chosen: the request prefers it"
 	case droppedExcess:
@@ -195,8 +196,11 @@ func (s *placement) notEnoughPeersError() error {
 	if free, lacks := s.emptiest(); lacks {
 		text += fmt.Sprintf("; its size is %s; the emptiest other peer has %s free", s.Size(), humanize.IBytes(free))
 	}
-	return api.Errorf(api.CodeNotEnoughPeers,
-		"%w. Lower the replication factors, or add or repair peers ('cluster-ctl peers ls' lists them)", alerts.Cause{Detail: text})
+	remedy := "Lower the replication factors, or add or repair peers"
+	if slices.Contains(s.violations, true) {
+		remedy = "Change require and avoid, lower the replication factors, or add, tag or repair peers"
+	}
+	return api.Errorf(api.CodeNotEnoughPeers, "%w. %s ('cluster-ctl peers ls' lists them)", alerts.Cause{Detail: text}, remedy)
 }
 
 func joinLimited(texts []string, separator string) string {

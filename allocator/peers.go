@@ -117,6 +117,21 @@ func newDomains(all []Candidate, tags []string) *spread.Domains {
 // violationPenalty exceeds any overlap. It is added for a peer that violates the pin's constraints.
 const violationPenalty = 1 << 62
 
+// Violates reports whether the peer is known to lack a required tag, or to have an avoided one.
+func (c *Candidate) Violates(require, avoid []string) bool {
+	return !c.Silent && !tagsMatch(c.Tags, require, avoid)
+}
+
+// Violating returns the peers that lack a required tag or have an avoided one.
+func (p *Peers) Violating(require, avoid []string) (ids []peer.ID) {
+	for i := 0; i < len(p.all) && len(require)+len(avoid) > 0; i++ {
+		if p.all[i].Violates(require, avoid) {
+			ids = append(ids, p.all[i].ID)
+		}
+	}
+	return ids
+}
+
 // tagsMatch reports whether tags meet the TAG=VALUE constraints. If require lists several values
 // for a tag, any of them matches.
 func tagsMatch(tags map[string]string, require, avoid []string) bool {

@@ -15,11 +15,14 @@ type Request struct {
 	Cid      cid.Cid
 	Min, Max int       // replication factors: both positive, or both -1 for every peer
 	Prefer   []peer.ID // peers requested by the user, chosen first and in order if usable
-	Near     peer.ID   // the peer that content is added through; preferred if Prefer is empty and it has space
-	Have     []peer.ID // current allocations
-	Bytes    uint64    // the pin's size in bytes; 0 if unknown
-	More     bool      // the pin may be larger: Bytes is only a lower bound
-	Levels   bool      // the pin is depth-limited
+	// Named lists the holders that the user named. No better spread and no rebalance replaces them. Those that are
+	// also in Prefer take the place of other holders.
+	Named  []peer.ID
+	Near   peer.ID   // the peer that content is added through; preferred if Prefer is empty and it has space
+	Have   []peer.ID // current allocations
+	Bytes  uint64    // the pin's size in bytes; 0 if unknown
+	More   bool      // the pin may be larger: Bytes is only a lower bound
+	Levels bool      // the pin is depth-limited
 	// Probe means that Cid is a placeholder, and that only the options are being checked.
 	Probe bool
 	// Copied is true if a live holder has a complete copy. Otherwise holders that are not live, even
@@ -40,8 +43,8 @@ type Request struct {
 	// peers are never added, and their failure domains count like those of holders.
 	Siblings [][]peer.ID
 
-	// Placement constraints. Holders that violate them are replaced, and violating peers are chosen
-	// only to reach Min.
+	// Placement constraints. A peer that violates Require or Avoid is never added. A holder that does stays until
+	// Min others can replace it.
 	Require, Avoid []string // TAG=VALUE
 	SpreadBy       []string // overrides the tags given to NewPeers
 }
@@ -54,7 +57,7 @@ type Decision struct {
 	// Misplaced lists the holders that are being replaced because other peers meet the pin's
 	// constraints better. They can be dropped once the other holders have complete copies.
 	Misplaced []peer.ID
-	// Unmet lists the allocations that violate the pin's constraints and have no replacement.
+	// Unmet lists the holders that violate the pin's constraints and have no replacement.
 	Unmet []peer.ID
 	// Unsized is true if the pin's size is unknown and it might not fit on a peer in Added.
 	Unsized bool
@@ -68,8 +71,11 @@ type Decision struct {
 // factors; not_enough_peers if fewer than Min peers qualify.
 func (p *Peers) Place(r Request) (Decision, error) {
 	s, err := p.place(r)
-	if s == nil || err != nil {
+	if err != nil {
 		return Decision{}, err
+	}
+	if s == nil {
+		return Decision{Unmet: p.Violating(r.Require, r.Avoid)}, nil
 	}
 	return s.decision(), nil
 }
@@ -118,7 +124,7 @@ func newPlacement(p *Peers, r Request) *placement {
 	if len(r.Require)+len(r.Avoid) > 0 {
 		s.violations = make([]bool, len(p.all))
 		for i := range p.all {
-			s.violations[i] = !p.all[i].Silent && !tagsMatch(p.all[i].Tags, r.Require, r.Avoid)
+			s.violations[i] = p.all[i].Violates(r.Require, r.Avoid)
 		}
 	}
 	if len(r.Affinity) > 0 && s.prefersNear() {
@@ -146,7 +152,6 @@ const (
 	keptViolating
 	chosenPreferred
 	chosenByScore
-	chosenViolating
 	droppedExcess
 	droppedAbsent
 )
@@ -210,34 +215,20 @@ func (s *placement) keepLive() {
 		s.keepShard(live)
 		return
 	}
-	if len(live) <= s.Max && len(s.SpreadBy) == 0 {
+	if s.movesToNamed(live) {
+		live = s.chooseNamed(live)
+	} else if len(live) <= s.Max && len(s.SpreadBy) == 0 {
 		for _, i := range live {
 			s.choose(i, keptLive)
 		}
 		return
 	}
-	dropExcess := len(s.SpreadBy)+len(s.Require)+len(s.Avoid) == 0 // with constraints, extra holders stay until the others are complete
+	// With constraints, and in a move, extra holders stay until the others are complete.
+	dropExcess := len(s.SpreadBy)+len(s.Require)+len(s.Avoid)+len(s.chosen) == 0
 	// Restoring the cluster's spread must not replace a returning holder, or the peer of an MFS root.
 	keepOldest := len(s.SpreadBy) > 0 && s.domains == s.Peers.domains
 	for len(s.chosen) < s.Max && len(live) > 0 {
-		best := slices.MinFunc(live, func(a, b int) int {
-			switch {
-			case dropExcess && s.incompleteness(a) != s.incompleteness(b):
-				return s.incompleteness(a) - s.incompleteness(b)
-			case dropExcess && s.all[a].ineligible() != s.all[b].ineligible():
-				if s.all[b].ineligible() {
-					return -1
-				}
-				return 1
-			case dropExcess && s.rank(a) != s.rank(b):
-				return s.rank(a) - s.rank(b)
-			case keepOldest && s.penalty(a) == s.penalty(b):
-				return 0
-			case s.penalty(a) < s.penalty(b) || s.penalty(a) == s.penalty(b) && s.outscores(a, b):
-				return -1
-			}
-			return 1
-		})
+		best := slices.MinFunc(live, func(a, b int) int { return s.compareHolders(a, b, dropExcess, keepOldest) })
 		if s.canSpreadBetter(best) { // keepLeaving keeps it until its replacement is complete
 			s.choose(s.next(), chosenByScore)
 			continue
@@ -258,10 +249,33 @@ func (s *placement) keepLive() {
 	}
 }
 
+// compareHolders is negative if live holder a should stay rather than b.
+func (s *placement) compareHolders(a, b int, dropExcess, keepOldest bool) int {
+	first := func(isA bool) int {
+		if isA {
+			return -1
+		}
+		return 1
+	}
+	switch {
+	case dropExcess && s.incompleteness(a) != s.incompleteness(b):
+		return s.incompleteness(a) - s.incompleteness(b)
+	case s.isNamed(a) != s.isNamed(b):
+		return first(s.isNamed(a))
+	case dropExcess && s.all[a].ineligible() != s.all[b].ineligible():
+		return first(s.all[b].ineligible())
+	case dropExcess && s.rank(a) != s.rank(b):
+		return s.rank(a) - s.rank(b)
+	case keepOldest && s.penalty(a) == s.penalty(b):
+		return 0
+	}
+	return first(s.penalty(a) < s.penalty(b) || s.penalty(a) == s.penalty(b) && s.outscores(a, b))
+}
+
 // canSpreadBetter reports whether the pin has its own SpreadBy and some unchosen peer shares fewer
-// failure domains with the chosen ones than peer i does.
+// failure domains with the chosen ones than peer i does, unless the user named that.
 func (s *placement) canSpreadBetter(i int) bool {
-	if len(s.SpreadBy) == 0 {
+	if len(s.SpreadBy) == 0 || s.isNamed(i) {
 		return false
 	}
 	next := s.next()
@@ -297,7 +311,7 @@ func (s *placement) addPreferred() {
 	}
 	for _, id := range preferred {
 		i, known := s.at[id]
-		if len(s.chosen) >= s.Max || !known || !s.canPrefer(i) || s.violates(i) || s.doubted(i) || s.has(i) || s.canSpreadBetter(i) {
+		if len(s.chosen) >= s.Max || !known || !s.canAddPreferred(i) || s.has(i) || s.canSpreadBetter(i) {
 			continue
 		}
 		s.choose(i, chosenPreferred)
@@ -305,11 +319,11 @@ func (s *placement) addPreferred() {
 }
 
 // addByScore fills up to Max with the best remaining peers. If too few meet the constraints to
-// reach Min, it keeps violating holders and then adds violating or resting peers up to Min.
+// reach Min, it keeps violating holders and then adds resting peers up to Min.
 func (s *placement) addByScore() {
 	next := -1
 	for len(s.chosen) < s.Max {
-		if next = s.next(); next < 0 || s.violates(next) || s.all[next].Resting {
+		if next = s.next(); next < 0 || s.all[next].Resting {
 			break
 		}
 		s.choose(next, chosenByScore)
@@ -329,11 +343,7 @@ func (s *placement) addByScore() {
 		if next = s.next(); next < 0 {
 			return
 		}
-		why := chosenByScore
-		if s.violates(next) {
-			why = chosenViolating
-		}
-		s.choose(next, why)
+		s.choose(next, chosenByScore)
 	}
 }
 
@@ -342,7 +352,7 @@ func (s *placement) addByScore() {
 func (s *placement) next() int {
 	best, minPenalty, top := -1, ^uint64(0), 0.0
 	for i, weight := range s.weights {
-		if weight == 0 {
+		if weight == 0 || s.violates(i) {
 			continue
 		}
 		u := draw(s.key, s.hashes[i])
@@ -364,7 +374,7 @@ func (s *placement) next() int {
 	}
 	for _, id := range s.Affinity {
 		i, known := s.at[id]
-		if known && s.weights[i] > 0 && !s.all[i].Resting && !s.has(i) && !s.isLeaving(i) && s.penalty(i) == minPenalty {
+		if known && s.weights[i] > 0 && !s.violates(i) && !s.all[i].Resting && !s.has(i) && !s.isLeaving(i) && s.penalty(i) == minPenalty {
 			return i
 		}
 	}
@@ -413,7 +423,7 @@ func (s *placement) decision() Decision {
 		switch c.why {
 		case keptMisplaced:
 			d.Misplaced = append(d.Misplaced, s.all[c.peer].ID)
-		case keptViolating, chosenViolating:
+		case keptViolating:
 			d.Unmet = append(d.Unmet, s.all[c.peer].ID)
 		}
 	}

@@ -69,7 +69,7 @@ func (f *importForecast) refusal(ctx context.Context, line api.BulkLine) *api.Er
 // placementOptions keeps the options for which a pin can be refused, so that most pins share one request.
 func placementOptions(o api.PinOptions) api.PinOptions {
 	kept := api.PinOptions{Name: forecastName, ReplicationFactorMin: o.ReplicationFactorMin, ReplicationFactorMax: o.ReplicationFactorMax,
-		UserAllocations: o.UserAllocations, Require: o.Require, Avoid: o.Avoid, SpreadBy: o.SpreadBy}
+		UserAllocations: o.UserAllocations, Prefer: o.Prefer, Require: o.Require, Avoid: o.Avoid, SpreadBy: o.SpreadBy}
 	if o.Erasure != "" { // a stripe needs as many peers as that many replicas
 		kept.ReplicationFactorMin, kept.ReplicationFactorMax = o.Erasure.Width(), o.Erasure.Width()
 	}

@@ -83,7 +83,7 @@ func (f *fetchWorld) statusOf(id peer.ID, c api.Cid) (api.PinInfoShort, bool) {
 func (f *fetchWorld) have(i int, options api.PinOptions, holders ...int) {
 	f.t.Helper()
 	for _, holder := range holders {
-		options.UserAllocations = append(options.UserAllocations, testPeer(holder))
+		options.Prefer = append(options.Prefer, testPeer(holder))
 	}
 	result, err := f.cluster.Pin(f.t.Context(), pinRequest(testCid(i), options))
 	if err != nil {

@@ -14,12 +14,13 @@ import (
 func TestExplain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetchWorld(t, 4, time.Minute, nil)
-		f.tag("ssd", "hdd", "hdd", "hdd")
+		f.tag("ssd", "ssd", "hdd", "hdd")
 		f.down(3)
 		time.Sleep(time.Hour)
 		if _, err := f.cluster.Pin(t.Context(), pinRequest(testCid(0), api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, Require: []string{"disk=ssd"}})); err != nil {
 			t.Fatal(err)
 		}
+		f.tag("ssd", "hdd")
 		explain := func() (api.Explanation, string) {
 			t.Helper()
 			e, err := f.cluster.Explain(t.Context(), testCid(0))

@@ -81,8 +81,8 @@ func (w *tenantWorld) answer(i int, short api.PinInfoShort) {
 	tracker.statusOf = func(api.Cid) (api.PinInfoShort, bool) { return short, true }
 }
 
-// A claim that may have been reported as pinned is charged and kept, although it exceeds its limit.
-func TestCompletedClaimsAreCharged(t *testing.T) {
+// A claim under a quota has not been reported as pinned, whatever its holder has completed for another namespace.
+func TestSharedClaimsOverQuotaAreNotCharged(t *testing.T) {
 	for mode, short := range map[api.PinMode]api.PinInfoShort{
 		api.ModeRecursive: {CompletedFor: []string{"a/"}},
 		api.ModeDirect:    {Shallow: []api.ShallowCopy{{Mode: api.ModeDirect, Complete: true, Measured: true, Bytes: 500}}},
@@ -95,7 +95,7 @@ func TestCompletedClaimsAreCharged(t *testing.T) {
 			w.answer(0, short)
 			defer w.lead()()
 			time.Sleep(time.Second)
-			w.wantUsage("a", api.NamespaceUsage{Pins: 1, Bytes: 500})
+			w.wantUsage("a", api.NamespaceUsage{Pins: 1, Pending: 1})
 		})
 	}
 }

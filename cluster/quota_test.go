@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -89,16 +90,75 @@ func TestLimitsFollowTheQuota(t *testing.T) {
 	})
 }
 
-func TestPinsThatCompleteTogetherAreKept(t *testing.T) {
+// Content that does not fit is never reported as pinned, so nothing is lost when it is refused.
+func TestPinsThatCompleteTogetherObeyTheQuota(t *testing.T) {
+	for _, mode := range []api.PinMode{api.ModeRecursive, api.ModeDirect} {
+		tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+			const pins = 40
+			w.maxBytes("a", 1000)
+			for i := range pins {
+				w.provide(i, 900)
+				w.pin("a", i, api.PinOptions{Mode: mode})
+			}
+			wantStatuses := func(want map[api.TrackerStatus]int) (pinned int) {
+				t.Helper()
+				got := map[api.TrackerStatus]int{}
+				for i := range pins {
+					info, err := w.cluster.StatusIn(t.Context(), "a", testCid(i), false)
+					if err != nil {
+						t.Fatal(err)
+					}
+					status := info.PeerMap[info.Allocations[0].String()].Status
+					if got[status]++; status == api.StatusPinned {
+						pinned = i
+					}
+				}
+				if !maps.Equal(got, want) {
+					t.Errorf("%s: the statuses are %v, want %v", mode, got, want)
+				}
+				return pinned
+			}
+			wantStatuses(map[api.TrackerStatus]int{api.StatusPinning: pins})
+			defer w.lead()()
+			time.Sleep(5 * time.Second)
+			w.wantUsage("a", api.NamespaceUsage{Pins: pins, Pending: pins - 1, Bytes: 900})
+			kept := wantStatuses(map[api.TrackerStatus]int{api.StatusPinned: 1, api.StatusPinError: pins - 1})
+			index := w.state.Applied()
+			if time.Sleep(time.Minute); w.state.Applied() != index {
+				t.Error("the refused pins keep the log busy")
+			}
+			w.unpin("a", kept)
+			time.Sleep(5 * time.Second)
+			w.wantUsage("a", api.NamespaceUsage{Pins: pins - 1, Pending: pins - 2, Bytes: 900})
+		})
+	}
+}
+
+func TestTrashIsNoWayAroundTheQuota(t *testing.T) {
 	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
-		w.maxBytes("a", 1000)
-		for i := range 2 {
-			w.provide(i, 800)
+		w.update("a", api.NamespaceChange{MaxBytes: new(uint64(1000)), TrashSeconds: new(uint64(3600))})
+		for i := range 3 {
+			w.provide(i, 900)
 			w.pin("a", i, api.PinOptions{})
 		}
+		for i := range 3 {
+			w.unpin("a", i)
+		}
+		defer w.lead()()
+		time.Sleep(5 * time.Second)
+		w.wantUsage("a", api.NamespaceUsage{Pending: 2, Bytes: 900})
+	})
+}
+
+// It may have been reported as pinned.
+func TestPinThatCompletedBeforeTheQuotaIsKept(t *testing.T) {
+	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+		w.provide(1, 5000)
+		w.pin("a", 1, api.PinOptions{})
+		w.maxBytes("a", 1000)
 		defer w.lead()()
 		time.Sleep(time.Second)
-		w.wantUsage("a", api.NamespaceUsage{Pins: 2, Bytes: 1600})
+		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Bytes: 5000})
 	})
 }
 

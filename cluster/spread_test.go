@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -65,5 +66,56 @@ func TestLargeCopiesReturnAtOnceAfterAnOutage(t *testing.T) {
 		if held := f.held(3)[testPeer(2)]; held != 3 {
 			t.Errorf("%d of 3 pins are back in zone b", held)
 		}
+	})
+}
+
+func namedHolders(copies int, peers ...int) api.PinOptions {
+	options := factors(copies, copies)
+	for _, n := range peers {
+		options.UserAllocations = append(options.UserAllocations, testPeer(n))
+	}
+	return options
+}
+
+func TestNamedHoldersStayWhileTheyAreWell(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFetchWorld(t, 4, time.Second, nil)
+		f.setZones("abbc")
+		f.have(0, namedHolders(3, 0, 1, 2))
+		f.have(1, namedHolders(2, 1, 2))
+		f.have(2, api.PinOptions{PinUpdate: testCid(1)})
+		f.rebalanceFrom(1)
+		defer f.lead()()
+		time.Sleep(10 * time.Minute)
+		f.wantHolders(0, 0, 1, 2)
+		f.wantHolders(1, 1, 2)
+		f.wantHolders(2, 1, 2)
+		status, err := f.cluster.Repair(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if b := status.Zones[1]; b.UnreadablePins == nil || *b.UnreadablePins != 2 || !strings.Contains(b.Remedy, "named") {
+			t.Errorf("the loss of zone b: %+v", b)
+		}
+		f.down(2)
+		time.Sleep(10 * time.Minute)
+		f.wantHolders(0, 0, 1, 3)
+	})
+}
+
+func TestNamingOtherHoldersMovesAPin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFetchWorld(t, 4, time.Minute, nil)
+		f.have(0, factors(2, 2), 0, 1)
+		defer f.lead()()
+		if _, err := f.cluster.Pin(t.Context(), pinRequest(testCid(0), namedHolders(2, 2, 3))); err != nil {
+			t.Fatal(err)
+		}
+		for range 60 {
+			if time.Sleep(5 * time.Second); f.completeCopies(0) < 2 {
+				t.Fatal("a holder was released before the named ones had the pin")
+			}
+		}
+		f.wantHolders(0, 2, 3)
 	})
 }

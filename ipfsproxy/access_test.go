@@ -97,7 +97,7 @@ func TestPinnedPutOfATenant(t *testing.T) {
 		if got := respondTo(h, uploadAs(tenant, "/api/v0/block/put?pin=true", 6)); got.Code != http.StatusOK {
 			t.Fatal(got.Body)
 		}
-		if r := cluster.requests[0]; r.Size != size || r.Options.UserAllocations != nil || !slices.Equal(r.Allocations, []peer.ID{"self"}) {
+		if r := cluster.requests[0]; r.Size != size || r.Options.Prefer != nil || !slices.Equal(r.Allocations, []peer.ID{"self"}) {
 			t.Errorf("%s: %+v", root, r)
 		}
 		cluster.fail = api.Errorf(api.CodeOverQuota, "too many pins")

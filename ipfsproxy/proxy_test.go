@@ -419,7 +419,7 @@ func TestPut(t *testing.T) {
 		if len(s.node.seen) != 1 || !strings.Contains(s.node.seen[0], "mhtype=sha2-256&pin=false") {
 			t.Errorf("the node saw %q", s.node.seen)
 		}
-		if len(s.cluster.requests) != 2 || !slices.Equal(s.cluster.requests[0].Options.UserAllocations, []peer.ID{"self"}) || s.cluster.leases != 0 {
+		if len(s.cluster.requests) != 2 || !slices.Equal(s.cluster.requests[0].Options.Prefer, []peer.ID{"self"}) || s.cluster.leases != 0 {
 			t.Errorf("pinned %+v, %d leases", s.cluster.requests, s.cluster.leases)
 		}
 	})

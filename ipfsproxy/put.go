@@ -164,8 +164,8 @@ func (p *proxy) putRequest(caller api.Caller, root cid.Cid, size int) api.PinReq
 	switch {
 	case p.self == "":
 	case caller.May(api.ScopeAdmin) && caller.In() == api.DefaultNamespace:
-		request.Options.UserAllocations = []peer.ID{p.self}
-	default: // only administrators may set UserAllocations
+		request.Options.Prefer = []peer.ID{p.self}
+	default: // only administrators may set Prefer
 		request.Allocations = []peer.ID{p.self}
 	}
 	return request

@@ -248,7 +248,7 @@ func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 	if held := o.rec.Claims.Deepest(); held != "" && held.Covers(o.pin.Mode) { // it was reported as pinned, so no limit applies
 		return fetch(atDepth(o.pin, o.pin.Mode))
 	}
-	if o.rec.ExemptFromMaxSize() && !o.rec.Oversized(o.pin, claims) {
+	if o.rec.ExemptFromMaxSize() && !f.reconciler.policy.Oversized(&o.rec, o.pin, claims) {
 		sourced.MaxSize = 0
 	}
 	if o.rec.Building() {

@@ -38,7 +38,7 @@ func atDepth(pin api.Pin, mode api.PinMode) api.Pin {
 
 // claimsFor returns the claims on the pin of o, or nil if the fetch does not depend on them.
 func (s *shallowCopies) claimsFor(o *op) ([]api.Claim, error) {
-	if have := &o.rec.Claims; have.Revision == 0 || !have.Shared && len(o.pin.Origins) < 2 && len(have.List()) == 0 {
+	if have := &o.rec.Claims; have.Revision == 0 || !have.Shared && o.pin.MaxSize == 0 && len(o.pin.Origins) < 2 && len(have.List()) == 0 {
 		return nil, nil
 	}
 	return s.reconciler.policy.ClaimsOn(o.pin.Cid.Cid)
@@ -67,7 +67,7 @@ func (s *shallowCopies) complete(ctx context.Context, o *op, claims []api.Claim,
 			return err
 		}
 	}
-	if o.rec.Oversized(o.pin, claims) {
+	if s.reconciler.policy.Oversized(&o.rec, o.pin, claims) {
 		return s.shrink(ctx, o, floor)
 	}
 	return nil

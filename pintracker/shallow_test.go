@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
 )
 
 // startWithLimits starts a tracker whose node finds 100 bytes for every pin, and applies size limits to
@@ -71,6 +72,22 @@ func TestOversizedContent(t *testing.T) {
 					t.Errorf("the node's pin has the mode %q, want %q", got, test.want)
 				}
 			})
+		})
+	}
+}
+
+// No peer has reported it as pinned, so the quota can refuse content that is complete.
+func TestContentOverQuotaIsDropped(t *testing.T) {
+	for _, mode := range []api.PinMode{api.ModeRecursive, api.ModeDirect} {
+		bubble(t, func(t *testing.T, r *rig) {
+			r.peer = &trackerseam.Peer{ClaimsOn: r.source.ClaimsOn, QuotasBind: func() bool { return true }}
+			r.startWithLimits()
+			defer r.stop()
+			for limit, want := range []api.PinMode{mode, "", mode} {
+				if r.claim(pendingClaim(mode, []uint64{1000, 10, 100}[limit])); r.node.has(nthCid(0)) != want {
+					t.Errorf("%s, step %d: the node's pin has the mode %q", mode, limit, r.node.has(nthCid(0)))
+				}
+			}
 		})
 	}
 }

@@ -100,7 +100,7 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 		toFollow: newSignal(), toPin: newSignal(),
 		policy: record.Policy{RetryMin: cfg.RetryMin, RetryMax: cfg.RetryMax, DeadDelay: cfg.DeadDelay,
 			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPinAge, Rand: cfg.Rand, Self: cfg.Self, OneLane: records.OldLayout,
-			NamespaceLanes: deps.NamespaceLanes, ClaimsOn: deps.Peer.ClaimsOn},
+			NamespaceLanes: deps.NamespaceLanes, ClaimsOn: deps.Peer.ClaimsOn, QuotasBind: deps.Peer.QuotasBind},
 		ops: map[string]*op{}, finding: deps.Peer.Store.Finding}
 	r.policy.Ahead = r.clock.ahead
 	pinned := pinnedRecords{reconciler: r, logger: deps.Logger}

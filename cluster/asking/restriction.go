@@ -20,11 +20,12 @@ type restriction struct {
 	shallow bool        // the shared pin is deeper than that
 	tenant  bool        // the claims are a customer's
 	pending []string    // the recursive claims by Claim.Ref, unless one of them is charged
+	mayFail bool        // the quota may yet refuse each claim of that mode
 }
 
 // restrictionOf combines the limits of claims, sorted oldest first. placed is the mode of the shared pin.
 func restrictionOf(claims []api.Claim, placed api.PinMode) restriction {
-	r := restriction{since: claims[0].Created, mode: api.ModeDirect, tenant: claims[0].Namespace != api.DefaultNamespace}
+	r := restriction{since: claims[0].Created, mode: api.ModeDirect, tenant: claims[0].Namespace != api.DefaultNamespace, mayFail: true}
 	for _, claim := range claims {
 		if !r.mode.Covers(claim.Options.Mode) {
 			r.mode = claim.Options.Mode
@@ -38,6 +39,7 @@ func restrictionOf(claims []api.Claim, placed api.PinMode) restriction {
 		if limit, byQuota := sizeLimit(claim); first || r.limit != 0 && (limit == 0 || limit > r.limit) {
 			r.limit, r.byQuota, first = limit, byQuota, false
 		}
+		r.mayFail = r.mayFail && claim.AwaitsQuota()
 		if charged = charged || !claim.Pending; charged {
 			r.pending = nil
 		} else if r.mode.Covers(api.ModeRecursive) {
@@ -77,7 +79,7 @@ func (r restriction) apply(short api.PinInfoShort) api.PinInfoShort {
 	overPlaced := oldtext.Limit(short) == api.LimitOfPin
 	completed := func(ref string) bool { return slices.Contains(short.CompletedFor, ref) }
 	switch {
-	case short.Status == api.StatusPinned && slices.ContainsFunc(r.pending, completed): // the holder keeps it under any limit
+	case short.Status == api.StatusPinned && !r.mayFail && slices.ContainsFunc(r.pending, completed): // the holder keeps it under any limit
 	case overPlaced && (r.limit == 0 || r.shallow): // the peer has not yet retried with these claims' limit
 		short.Status, short.Error, short.ErrorCode, short.Reason = api.StatusPinQueued, "", "", ""
 	case overPlaced, r.limit > 0 && short.Bytes > r.limit:
@@ -90,8 +92,8 @@ func (r restriction) apply(short api.PinInfoShort) api.PinInfoShort {
 			short.Error = fmt.Sprintf("pin exceeds the %s that the namespace's quota has left; "+
 				"it resumes if other pins are removed or the quota is raised", api.Bytes(r.limit))
 		}
-	case short.Status == api.StatusPinned && short.Shared && len(r.pending) > 0:
-		short.Status = api.StatusPinning // the holder may know of a lower limit, and would then drop it
+	case short.Status == api.StatusPinned && (r.mayFail || short.Shared && len(r.pending) > 0):
+		short.Status = api.StatusPinning // the limit may be lowered, and the holder would then drop it
 	}
 	if r.tenant {
 		short.Error = serverpath.Filter{}.Hide(short.Error)

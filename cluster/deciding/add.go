@@ -22,7 +22,7 @@ import (
 // holders are ignored if the user named peers or the mode changes.
 func (c *Decider) keepHolders(ctx context.Context, current api.Pin, added []peer.ID, options api.PinOptions) []peer.ID {
 	limit := options.ReplicationFactorMax
-	if current.Revision == 0 || current.Mode != options.Mode || len(options.UserAllocations) > 0 || limit < 1 {
+	if current.Revision == 0 || current.Mode != options.Mode || len(options.Prefer) > 0 || limit < 1 {
 		return slices.Clone(added)
 	}
 	var kept []peer.ID
@@ -107,6 +107,10 @@ func (c *Decider) estimatePlacement(ctx context.Context, at peer.ID, options api
 
 // placeAdd chooses the destinations of an add whose options have their defaults.
 func (c *Decider) placeAdd(ctx context.Context, at peer.ID, options api.PinOptions) (api.Placement, error) {
+	if err := c.checkHolders(&options, options.UserAllocations); err != nil {
+		return api.Placement{}, err
+	}
+	options.Prefer = slices.Concat(options.UserAllocations, options.Prefer)
 	if options.ReplicationFactorMin == api.Everywhere {
 		placement := api.Placement{Min: 1}
 		err := c.withPeers(ctx, func(peers *allocator.Peers) error {

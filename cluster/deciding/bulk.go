@@ -217,7 +217,7 @@ func (l *bulkLine) cids() []cid.Cid {
 // approxSize estimates the line's encoded size in bytes.
 func (l *bulkLine) approxSize() int {
 	o := l.Options
-	n := 256 + len(o.Name) + 64*(len(o.Origins)+len(o.UserAllocations))
+	n := 256 + len(o.Name) + 64*(len(o.Origins)+len(o.UserAllocations)+len(o.Prefer))
 	for _, tag := range slices.Concat(o.Require, o.Avoid, o.SpreadBy) {
 		n += len(tag) + 16
 	}

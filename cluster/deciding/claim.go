@@ -53,8 +53,11 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 		return state.ClaimCommand{}, err
 	}
 	claims.CapReplication(&options, namespace.Quota)
-	prefer := options.UserAllocations
-	options.UserAllocations, open = nil, withNamedHolders(open, namespace, prefer)
+	prefer, err := c.takePreferred(&req, &options)
+	if err != nil {
+		return state.ClaimCommand{}, err
+	}
+	open = withNamedHolders(open, namespace, prefer)
 	version := c.deps.State.Version()
 	claim := api.Claim{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: req.Claim}, Options: options,
 		Inherited: storedInherited(version, open, &options), Created: c.creation.created(version, now), Creator: req.By.Principal()}
@@ -98,8 +101,11 @@ func (c *Decider) planStorage(ctx context.Context, w *claimWrite, prefer, have [
 		return state.ClaimCommand{}, err
 	}
 	merged := placedAs(&w.set, &cmd)
-	merged.UserAllocations = prefer
-	cmd.Pin.Allocations, err = c.placeClaim(ctx, w.req, w.set, w.claim, merged, have, w.by)
+	if merged.Prefer = prefer; merged.HasTags() && w.req.Revision == 0 {
+		cmd.Pin.Allocations, err = c.placeTagged(ctx, w, merged, have)
+	} else {
+		cmd.Pin.Allocations, err = c.placeClaim(ctx, w.req, w.set, w.claim, merged, have, w.by)
+	}
 	return cmd, err
 }
 

@@ -45,8 +45,8 @@ func (c *Decider) codeAt(w *claimWrite, size uint64) api.Form {
 	return api.Form(namespace.Erasure)
 }
 
-// withNamedHolders makes the replication of a claim that names holders its own. The names are not stored, so the
-// namespace's code would otherwise replace those copies.
+// withNamedHolders makes the replication of a claim that names or prefers holders its own. The namespace's
+// code would otherwise replace those copies.
 func withNamedHolders(open api.Inherited, namespace api.Namespace, holders []peer.ID) api.Inherited {
 	open.Replication = open.Replication && (len(holders) == 0 || namespace.Erasure == "")
 	return open

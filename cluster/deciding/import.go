@@ -64,7 +64,8 @@ func (c *Decider) importedPin(line *api.BulkLine, current api.Pin, now time.Time
 	if keep {
 		options = deepened(current.PinOptions, options)
 	}
-	options.UserAllocations, options.Metadata = nil, withoutReplacedBy(options.Metadata)
+	c.dropUnstored(&options)
+	options.Metadata = withoutReplacedBy(options.Metadata)
 	if current.Protect {
 		options.ExpireAt = laterExpiry(options.ExpireAt, current.ExpireAt)
 	}
@@ -188,6 +189,7 @@ func (c *Decider) planTrashImport(ctx context.Context, line *api.BulkLine, calle
 		return state.ClaimCommand{}, agreement.ErrNothingToDo
 	}
 	entry.ID.Cid, entry.Options, entry.Created = line.Cid, line.Options, truncateForVersion(api.TrashSince, entry.Created)
+	c.dropUnstored(&entry.Options)
 	entry.Form = importedClaimForm(line, &set, caller.Namespace)
 	if err := c.applyDefaults(&entry.Options, api.Pin{PinOptions: entry.Options}, now); err != nil {
 		return state.ClaimCommand{}, err
@@ -197,7 +199,11 @@ func (c *Decider) planTrashImport(ctx context.Context, line *api.BulkLine, calle
 	if pinned && trash.Keeps(live, entry) || exists && old.Created.After(entry.Created) && old.Options.Mode.Covers(entry.Options.Mode) {
 		return state.ClaimCommand{}, agreement.ErrNothingToDo
 	}
-	cmd := set.Change([]api.Claim{set.Merged(entry)}, nil, by.members, now)
+	put := []api.Claim{set.Merged(entry)}
+	if own := set.FormOf(caller.Namespace); own != "" && own != entry.Form {
+		put = set.InForm(caller.Namespace, entry.Form, put, nil)
+	}
+	cmd := set.Change(put, nil, by.members, now)
 	cmd.Action, cmd.By, cmd.RequestID, cmd.NoQuota = actionImport, caller, line.RequestID, true
 	return c.placeImported(ctx, cmd, line, set, entry.Form, by)
 }
@@ -210,6 +216,9 @@ func (c *Decider) placeImported(ctx context.Context, cmd state.ClaimCommand, lin
 		if cmd.Sharding = change; set.RecordsForms { // even whole copies, which the saved pin did not have yet
 			cmd.Put[len(cmd.Put)-1].Form = form
 		}
+	}
+	if err == nil && cmd.Pin.IsEverywhere() && !set.Pin.IsEverywhere() && len(c.excluded(&cmd.Pin.PinOptions)) > 0 {
+		return cmd, errTagsOnEveryPeer()
 	}
 	if err == nil && !cmd.Pin.IsEverywhere() {
 		if promise.FormOf(cmd.Pin.Sharding) == api.FormShards { // replicas may stand in for a code that lacks peers
@@ -230,8 +239,8 @@ func (c *Decider) Restoring() bool {
 
 // placeImport chooses the holders of an imported pin. An existing pin keeps its holders, because
 // those in the export may be outdated. A new pin goes to the exported holders that are members,
-// since they may have the blocks, and is filled up from the other peers. A cluster smaller than the
-// pin's minimum stores one replica per peer; repair adds more as peers join.
+// since they may have the blocks, and is filled up from the other peers. If fewer peers than the
+// pin's minimum exist or have its tags, each of those stores one replica; repair adds more as peers join.
 func (c *Decider) placeImport(ctx context.Context, pin api.Pin, from *api.Import, current api.Pin, by placer) ([]peer.ID, error) {
 	members, named, have := by.members(), from.Allocations, current.Allocations
 	if current.IsEverywhere() {
@@ -240,7 +249,7 @@ func (c *Decider) placeImport(ctx context.Context, pin api.Pin, from *api.Import
 		have = slices.DeleteFunc(filterMembers(named, members), c.deps.Peers.Draining)
 	}
 	pin.ReplicationFactorMax = max(pin.ReplicationFactorMax, pin.Sharding.RootHolders())
-	lo, hi := min(pin.ReplicationFactorMin, max(len(members), 1)), pin.ReplicationFactorMax
+	lo, hi := min(pin.ReplicationFactorMin, max(len(members)-len(c.excluded(&pin.PinOptions)), 1)), pin.ReplicationFactorMax
 	if lo <= len(have) && len(have) <= hi && len(have) >= min(len(named), hi) {
 		return have, nil
 	}

@@ -59,18 +59,26 @@ func (c *Decider) placeInStripe(ctx context.Context, shard api.Pin, named []peer
 }
 
 // importedClaimForm returns the form of the claim that line stores in a namespace. One that already needs the entire
-// DAG keeps its form.
+// DAG keeps its form if that survives more failures than the saved one, and a pin also if it survives as many.
 func importedClaimForm(line *api.BulkLine, set *claims.Set, namespace string) api.Form {
-	own := set.FormOf(namespace)
-	switch saved := line.Import.Claim; {
-	case own != "":
+	own, saved := set.FormOf(namespace), api.Claim{Form: promise.FormOf(line.Import.Sharding), Options: line.Options}
+	switch claim := line.Import.Claim; {
+	case !set.RecordsForms && own != "":
 		return own
 	case !set.RecordsForms && set.Shared(namespace):
 		return promise.FormOf(set.Pin.Sharding)
-	case set.RecordsForms && saved != nil && saved.Form != "":
+	case set.RecordsForms && claim != nil && claim.Form != "":
+		saved.Form = claim.Form
+	}
+	if own == "" || line.Options.Mode.MaxDepth() >= 0 {
+		return cmp.Or(own, saved.Form)
+	}
+	present := promise.Derive(append(set.Recursive(namespace), api.Claim{Form: own, Options: line.Options})).Copies
+	inTrash := !slices.ContainsFunc(set.Recursive(namespace), func(claim api.Claim) bool { return claim.Trashed == nil })
+	if asked := promise.Of(&saved).Copies; asked > present || asked == present && inTrash {
 		return saved.Form
 	}
-	return promise.FormOf(line.Import.Sharding)
+	return own
 }
 
 // importedForm sets the Sharding of next, which replaces current, and returns the change or nil.

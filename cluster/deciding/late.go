@@ -11,7 +11,7 @@ import (
 )
 
 // avoidLate revises a decision that adds a peer which may be cut off, although it counts as up for some more seconds.
-// The result has as many holders, and meets the constraints as well.
+// The result has as many holders.
 func (c *Decider) avoidLate(ctx context.Context, peers *allocator.Peers, req allocator.Request, decision allocator.Decision,
 	afterFailure bool) allocator.Decision {
 	isLate := func(id peer.ID) bool {
@@ -29,15 +29,15 @@ func (c *Decider) avoidLate(ctx context.Context, peers *allocator.Peers, req all
 			}
 		}
 	}
-	without := func(ids []peer.ID) (allocator.Decision, error) {
+	avoiding := func(ids []peer.ID) (allocator.Decision, error) {
 		req := req
 		req.Doubted = slices.Concat(req.Doubted, ids) // the allocator adds no doubted peer
 		return c.placeWithSize(ctx, peers, req)
 	}
-	if punctual, err := without(late); err == nil {
+	if punctual, err := avoiding(late); err == nil {
 		req.Affinity = slices.Concat(req.Affinity, punctual.Added) // which does not outrank the spread
 	}
-	if other, err := without(missing); err == nil && len(other.Added) >= len(decision.Added) && len(other.Unmet) <= len(decision.Unmet) {
+	if other, err := avoiding(missing); err == nil && len(other.Added) >= len(decision.Added) {
 		return other
 	}
 	return decision

@@ -32,15 +32,6 @@ func laterExpiry(a, b time.Time) time.Time {
 	return a
 }
 
-// inheritExpiry returns the expiry of the new pin in a pin update: it gets the same lifetime as the
-// source pin, counted from now. With the same expiry time it could expire at once.
-func inheritExpiry(as api.Pin, now time.Time) time.Time {
-	if as.ExpireAt.IsZero() || as.Timestamp.IsZero() {
-		return as.ExpireAt
-	}
-	return laterExpiry(as.ExpireAt, now.Add(as.ExpireAt.Sub(as.Timestamp.Truncate(time.Second))))
-}
-
 // largerLimit returns the larger of two size limits. Zero means unlimited.
 func largerLimit(a, b api.Bytes) api.Bytes {
 	if a == 0 || b == 0 {
@@ -140,7 +131,7 @@ func (c *Decider) inherit(namespace string, options api.PinOptions, current api.
 	}
 	out := options.Updating(from.PinOptions)
 	if options.ExpireAt.IsZero() { // the request sets no expiry
-		if out.ExpireAt = inheritExpiry(from, now); current.Revision != 0 {
+		if out.ExpireAt = from.InheritedExpiry(now); current.Revision != 0 {
 			out.ExpireAt = laterExpiry(out.ExpireAt, current.ExpireAt)
 		}
 	}
@@ -180,13 +171,6 @@ func (c *Decider) applyDefaults(options *api.PinOptions, current api.Pin, now ti
 		return api.Errorf(api.CodeInvalid, "expire-at %s is in the past", options.ExpireAt.Format(time.RFC3339))
 	}
 	options.ExpireAt = options.ExpireAt.UTC().Truncate(time.Second)
-	for _, id := range options.UserAllocations {
-		if _, member, err := c.deps.State.Member(id); err != nil {
-			return err
-		} else if !member {
-			return api.Errorf(api.CodeInvalid, "user-allocations: %s is not a peer of this cluster; 'cluster-ctl peers ls' lists them", id)
-		}
-	}
 	return c.checkDepthSupport(options)
 }
 

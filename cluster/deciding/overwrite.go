@@ -18,18 +18,27 @@ import (
 // A write that replaces a claim calls admitOverwrite and then planOverwrite.
 
 // admitOverwrite applies reduction.Admit to options. Factors that it keeps are not the cluster's defaults,
-// unless they were before. Tags that would cost a copy are kept in the same way.
+// unless they were before. Tags that could cost a copy are refused, and new defaults are then not applied.
 func (c *Decider) admitOverwrite(by api.Caller, force bool, current api.Pin, options *api.PinOptions, open *api.Inherited) error {
 	asked := *options
 	err := reduction.Admit(by, force, current, options)
 	if reduction.FewerCopies(&asked, options) {
 		open.Replication = current.Inherited.Still(current.PinOptions, *options).Replication
 	}
-	if current.Revision != 0 && !reduction.Permitted(by, force, current.Protect) && c.tagsCostACopy(current, options) {
-		options.Require, options.Avoid = current.Require, current.Avoid
-		open.Require, open.Avoid = current.Inherited.Require, current.Inherited.Avoid
+	if err != nil || current.Revision == 0 || reduction.Permitted(by, force, current.Protect) || !c.tagsCostACopy(current, options) {
+		return err
 	}
-	return err
+	if !open.Require && !slices.Equal(options.Require, current.Require) || !open.Avoid && !slices.Equal(options.Avoid, current.Avoid) {
+		code := api.CodeForbidden
+		if current.Protect {
+			code = api.CodeProtected
+		}
+		return api.Errorf(code, "these require and avoid tags could leave %s fewer copies; "+
+			"that needs the scope unpin, and 'cluster-ctl pin add --force' if the pin is protected", current.Cid)
+	}
+	options.Require, options.Avoid = current.Require, current.Avoid
+	open.Require, open.Avoid = current.Inherited.Require, current.Inherited.Avoid
+	return nil
 }
 
 // tagsCostACopy reports whether the require and avoid tags of options may leave a pin fewer copies. That cannot be

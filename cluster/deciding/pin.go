@@ -224,7 +224,7 @@ func (c *Decider) chooseHolders(ctx context.Context, req api.PinRequest, current
 	request.Affinity = req.Affinity
 	request.Copied = request.Copied || req.Shards != nil && options.Shard // a shard has the root, so a dead holder of it is replaced
 	decision, err := by.place(ctx, request)
-	if err == nil && req.Keep && current.Revision == 0 && len(have)+len(options.UserAllocations) == 0 {
+	if err == nil && req.Keep && current.Revision == 0 && len(have)+len(options.Prefer) == 0 {
 		return c.withinReach(req, options, decision.Allocations), nil
 	}
 	return decision.Allocations, err
@@ -245,7 +245,7 @@ func (c *Decider) withinReach(req api.PinRequest, options api.PinOptions, chosen
 		return chosen
 	}
 	decision, err := c.placeOn(c.Peers(cut), c.newRequest(req.Cid, options, nil))
-	if err != nil || len(decision.Allocations) < len(chosen) || len(decision.Unmet) > 0 {
+	if err != nil || len(decision.Allocations) < len(chosen) {
 		return chosen
 	}
 	return decision.Allocations

@@ -59,7 +59,7 @@ func (c *Decider) newRequest(id api.Cid, o api.PinOptions, have []peer.ID) alloc
 	req := allocator.Request{
 		Cid: id.Cid, Bytes: known.bytes, More: known.partial, Levels: depth > 0,
 		Min: o.ReplicationFactorMin, Max: o.ReplicationFactorMax,
-		Prefer: o.UserAllocations, Require: o.Require, Avoid: o.Avoid, SpreadBy: o.SpreadBy,
+		Prefer: o.Prefer, Named: o.UserAllocations, Require: o.Require, Avoid: o.Avoid, SpreadBy: o.SpreadBy,
 		Have: have, Doubted: c.deps.Peers.Doubted(id, have), Giving: c.rebalanceSource(id, have, o.ReplicationFactorMax),
 	}
 	if depth < 0 && o.Shard {
@@ -189,8 +189,8 @@ func (c *Decider) Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]boo
 func (c *Decider) replaceWhole(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error) {
 	peers := c.Peers(lost)
 	command, err := c.replace(ctx, pin, peers, copied, pin.ReplicationFactorMin)
-	// One claim's minimum must not keep the others from getting their replicas.
-	if len(lost) == 0 && !pin.Claimed || !errors.Is(err, api.ErrNotEnoughPeers) {
+	// One claim's minimum must not keep the others from getting their replicas, nor must too few tagged peers.
+	if len(lost) == 0 && !pin.Claimed && !pin.HasTags() || !errors.Is(err, api.ErrNotEnoughPeers) {
 		return command, err
 	}
 	for minReplicas := pin.ReplicationFactorMin - 1; minReplicas > 0; minReplicas-- {

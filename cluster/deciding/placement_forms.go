@@ -38,18 +38,14 @@ func (c *Decider) requestFor(pin api.Pin) allocator.Request {
 // onEmbeddedNodes restricts the root of a sharded pin to peers with an embedded node, which alone can serve
 // its shards over bitswap. If they are too few for the minimum, a new pin prefers them.
 func (c *Decider) onEmbeddedNodes(req allocator.Request) allocator.Request {
-	seen := c.cachedSnapshot()
-	if seen == nil {
-		seen = c.takeSnapshot()
-	}
-	external := false
-	for _, candidate := range seen.peers.Candidates() {
+	peers, external := c.recentPeers(), false
+	for _, candidate := range peers.Candidates() {
 		external = external || candidate.NoLevels
 	}
 	if !external {
 		return req
 	}
-	embedded, err := seen.peers.Place(allocator.Request{Cid: req.Cid, Bytes: req.Bytes, Levels: true, Min: 1, Max: req.Max,
+	embedded, err := peers.Place(allocator.Request{Cid: req.Cid, Bytes: req.Bytes, Levels: true, Min: 1, Max: req.Max,
 		Require: req.Require, Avoid: req.Avoid, SpreadBy: req.SpreadBy})
 	if err != nil {
 		return req

@@ -36,8 +36,8 @@ func (c *Decider) admitOptions(by api.Caller, options api.PinOptions, explicit b
 	if options.Mode.MaxDepth() > 0 {
 		return namespace, api.Errorf(api.CodeInvalid, "only the default namespace can pin to a limited depth; use mode recursive or direct")
 	}
-	if len(options.UserAllocations) > 0 && !by.May(api.ScopeAdmin) {
-		return namespace, api.Errorf(api.CodeForbidden, "only administrators can choose the holders of a pin; omit user-allocations")
+	if explicit && len(options.UserAllocations)+len(options.Prefer) > 0 && !by.May(api.ScopeAdmin) {
+		return namespace, api.Errorf(api.CodeForbidden, "only administrators can choose the holders of a pin; omit user-allocations and prefer")
 	}
 	for _, factor := range []int{options.ReplicationFactorMin, options.ReplicationFactorMax} {
 		if explicit && claims.ExceedsReplication(factor, namespace.Quota) {

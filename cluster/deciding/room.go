@@ -188,7 +188,7 @@ func (c *Decider) dropUnfetched(ctx context.Context, claim api.Claim, needed boo
 	}
 	reports := copies.Of(pin, c.holderStatuses(ctx, pin))
 	hopeless := reports.Bytes == 0 && reports.Failed == reports.Total()
-	if _, stored := measured(claim, func() copies.Summary { return reports }); stored || !hopeless && !needed {
+	if _, stored := c.measured(claim, func() copies.Summary { return reports }); stored || !hopeless && !needed {
 		return nil
 	}
 	if err := c.releasePredecessors(ctx, claim); err != nil {

@@ -61,7 +61,7 @@ func (c *Decider) trashEntries(ctx context.Context, r removal) (entries []api.Cl
 		if !claims.Restorable(claim, replaced) || replaced && r.set.KeptBySuccessor(claim, r.now.Add(retention)) {
 			continue
 		}
-		claim, stored := measured(claims.WithSuccessor(claim, api.ClaimID{}), reports)
+		claim, stored := c.measured(claims.WithSuccessor(claim, api.ClaimID{}), reports)
 		if !stored {
 			continue
 		}
@@ -93,14 +93,15 @@ func (c *Decider) newEntry(r removal, claim api.Claim, until time.Time) api.Clai
 // measured returns claim with its size, and false if the cluster is known never to have had its content. The
 // default namespace does not record that, and a holder that lost a copy can look like one that never had it.
 // A tenant's claim of unknown size stays pending, so its limits hold and the meter charges it.
-func measured(claim api.Claim, reports func() copies.Summary) (_ api.Claim, stored bool) {
+func (c *Decider) measured(claim api.Claim, reports func() copies.Summary) (_ api.Claim, stored bool) {
 	isDefault := claim.Namespace == api.DefaultNamespace
 	if !isDefault && !claim.Pending {
 		return claim, true
 	}
 	size, known := reports().WithFinalSizes().SizeAt(claim.Options.Mode)
 	reported := func(h copies.Holder) bool { return slices.Contains(h.CompletedFor, claim.Ref()) }
-	if isDefault || known && (claims.Accepts(claim, size) || reports().Any(reported)) {
+	needsRoom := claim.AwaitsQuota() && c.deps.State.Version() >= api.QuotasBindSince // only the meter checks that
+	if isDefault || known && !needsRoom && (claims.Accepts(claim, size) || reports().Any(reported)) {
 		return claims.Completed(claim, size), true
 	}
 	own, wasDirect := reports().For(claim.Options), claim.Bytes > 0

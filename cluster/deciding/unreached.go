@@ -49,7 +49,7 @@ func (c *Decider) decideUnreached(ctx context.Context, req api.PinRequest) (resu
 		request := c.newRequest(req.Cid, pin.PinOptions, nil)
 		request.Siblings = siblings.Holders(c.deps.State, pin)
 		decision, err := c.placeOn(c.Peers(failed), request)
-		if err == nil && len(decision.Allocations) > 0 && len(decision.Unmet) == 0 {
+		if err == nil && len(decision.Allocations) > 0 {
 			req.Allocations = decision.Allocations
 			return c.decidePin(ctx, req)
 		}

@@ -198,9 +198,9 @@ func (k *Keeper) pins(ctx context.Context, repo string, root cid.Cid) ([]api.Pin
 // root prefers this peer. An identical root restored from another repository is adopted by this one.
 func (k *Keeper) pin(ctx context.Context, repo string, root cid.Cid, before []api.Pin) (api.Pin, error) {
 	request := api.PinRequest{Cid: api.NewCid(root), Keep: true, Options: api.PinOptions{
-		Name:            "files of " + k.cfg.Name,
-		Metadata:        map[string]string{api.MetaFilesOf: k.cfg.Self.String(), api.MetaFilesIn: repo},
-		UserAllocations: []peer.ID{k.cfg.Self},
+		Name:     "files of " + k.cfg.Name,
+		Metadata: map[string]string{api.MetaFilesOf: k.cfg.Self.String(), api.MetaFilesIn: repo},
+		Prefer:   []peer.ID{k.cfg.Self},
 	}}
 	if len(before) > 0 {
 		request.Options.PinUpdate = before[len(before)-1].Cid

@@ -190,7 +190,7 @@ func TestKeeper(t *testing.T) {
 		w.write(1)
 		time.Sleep(maxInterval + minInterval)
 		expect("the first tree", 1, 90)
-		if r := w.requests[0]; r.Options.Name != "files of peer0" || r.Options.PinUpdate.Defined() || !slices.Equal(r.Options.UserAllocations, []peer.ID{"self"}) {
+		if r := w.requests[0]; r.Options.Name != "files of peer0" || r.Options.PinUpdate.Defined() || !slices.Equal(r.Options.Prefer, []peer.ID{"self"}) {
 			t.Errorf("pinned with %+v", r.Options)
 		}
 		w.do(func() { w.complete[tree(1)] = true })

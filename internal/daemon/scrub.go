@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/content/sourcegateway"
 	"github.com/holdfast-ipfs/holdfast/internal/trackerseam"
@@ -11,7 +12,8 @@ import (
 
 // trackerPeer gives the tracker the claims, and the packs of an embedded node for its scrub and its search for lost blocks.
 func (d *Daemon) trackerPeer() *trackerseam.Peer {
-	out := &trackerseam.Peer{ClaimsOn: d.state.ClaimsOn, DefaultScrubRate: hasDefaultScrubRate(d.settings.InUse())}
+	out := &trackerseam.Peer{ClaimsOn: d.state.ClaimsOn, DefaultScrubRate: hasDefaultScrubRate(d.settings.InUse()),
+		QuotasBind: func() bool { return d.state.Version() >= api.QuotasBindSince }}
 	if embedded, is := d.node.(*node.Node); is {
 		out.Store = trackerseam.StoreOf(embedded)
 	}

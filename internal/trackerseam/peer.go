@@ -14,6 +14,8 @@ import (
 type Peer struct {
 	Store    Store                              // zero for an external node
 	ClaimsOn func(cid.Cid) ([]api.Claim, error) // oldest first
+	// QuotasBind reports whether the cluster has api.QuotasBindSince.
+	QuotasBind func() bool
 	// DefaultScrubRate means that the operator has set no rate limit. The default does not apply to a node with packs.
 	DefaultScrubRate bool
 	// SourceTimeout is how long the node waits for a source gateway, or 0 if it has none.

@@ -139,7 +139,7 @@ func (s *server) replaceClaim(w http.ResponseWriter, r *http.Request) {
 	}
 	if caller := api.CallerOf(ctx); caller.May(api.ScopeAdmin) { // only administrators may name peers
 		if view, err := s.service.Allocation(ctx, old.ID.Cid); err == nil {
-			options.UserAllocations = s.holders(ctx, view)
+			options.Prefer = s.holders(ctx, view)
 		}
 	}
 	result, err := s.service.Pin(ctx, api.PinRequest{Cid: nextID.Cid, Options: options, RequestID: id + "/pin", Claim: nextID.Key, Replacing: old.ID.Cid == nextID.Cid, Replaces: &old.ID})

@@ -244,7 +244,7 @@ func TestRequestLifecycle(t *testing.T) {
 	if w.Code != 202 || got.RequestID != d.String() || got.Pin.Name != "other" || got.Pin.Meta != nil {
 		t.Errorf("replace: %d %s", w.Code, w.Body)
 	}
-	if _, there := f.pins[c]; there || f.pins[d].ReplicationFactorMin != 1 || !slices.Equal(f.pins[d].UserAllocations, []peer.ID{peerA, peerB}) {
+	if _, there := f.pins[c]; there || f.pins[d].ReplicationFactorMin != 1 || !slices.Equal(f.pins[d].Prefer, []peer.ID{peerA, peerB}) {
 		t.Errorf("replaced pins: %+v", f.pins)
 	}
 	// Replacing a pin with itself updates its name.

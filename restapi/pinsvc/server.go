@@ -155,7 +155,7 @@ func (s *server) replace(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if _, err := s.service.Allocation(r.Context(), body.Cid); !other || errors.Is(err, api.ErrNotFound) {
-		options.UserAllocations = s.holders(r.Context(), old) // the old pin's holders already have most of the blocks
+		options.Prefer = s.holders(r.Context(), old) // the old pin's holders already have most of the blocks
 		inheritOptions(&options, old.PinOptions)
 	}
 	result, err := s.service.Pin(r.Context(), api.PinRequest{Cid: body.Cid, Options: options, RequestID: id + "/pin", Keep: other})

@@ -83,3 +83,33 @@ func TestRollback(t *testing.T) {
 	}
 	c.noPanic()
 }
+
+// The hold keeps the cluster at the last release's version. Without it the version rises, and that release refuses to start.
+func TestHoldVersion(t *testing.T) {
+	t.Parallel()
+	const versionOfRelease = 18
+	old := releaseProgram(t)
+	c := newClusterOf(t, old, 1, onAllPeers(""))
+	p := c.peers[0]
+	p.env["CLUSTER_CLUSTER_HOLD_VERSION"] = "true"
+	for _, program := range []string{"", old, ""} {
+		p.restartWith(program)
+		p.mustOwnCtl("pin add --allocations " + p.id.String() + " bafkqaaa")
+		for end := time.Now().Add(2 * time.Second); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
+			if id, err := p.rest.ID(t.Context()); err != nil || id.ClusterVersion != versionOfRelease {
+				t.Fatalf("the held cluster has version %d; %v", id.ClusterVersion, err)
+			}
+		}
+	}
+	delete(p.env, "CLUSTER_CLUSTER_HOLD_VERSION")
+	p.restartWith("")
+	c.awaitNewestVersion()
+	p.kill()
+	p.program = old
+	p.start()
+	if err := p.waitExit(startTime); err == nil || len(p.logLines("only supports versions up to 18")) == 0 {
+		t.Errorf("the last release ended with %v:\n%s", err, tail(p.logAt, 10))
+	}
+	p.restartWith("")
+	p.mustOwnCtl("pin ls bafkqaaa")
+}

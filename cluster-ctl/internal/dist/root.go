@@ -91,7 +91,7 @@ func (s Site) pinOptions(requested api.PinOptions, before snapshot, generation i
 			options.ReplicationFactorMin, options.ReplicationFactorMax = old.ReplicationFactorMin, old.ReplicationFactorMax
 		}
 		if s.Administrator {
-			options.UserAllocations = old.Allocations // they have most of the blocks
+			options.Prefer = old.Allocations // they have most of the blocks
 		}
 		var parents []string
 		for _, head := range before.heads {

@@ -90,8 +90,8 @@ func (s Set) promisedCopies() int {
 	return wanted.Copies
 }
 
-// copiesDespiteTags returns the minimum replication that protects a namespace from the require and avoid tags of
-// another, since peers that do not comply hold a pin only up to its minimum. That is what its code equals, or the two
+// copiesDespiteTags returns the minimum replication below which the require and avoid tags of one namespace raise
+// an alert for another, and release no holder that does not comply. That is what its code equals, or the two
 // copies that a write waits for: a larger maximum may exceed the cluster.
 func (s Set) copiesDespiteTags() (copies int) {
 	for i := range s.Claims {

@@ -239,9 +239,11 @@ func (d *source) release(ctx context.Context, pin api.Pin) error {
 		}
 		if len(current.Allocations) == 0 { // it has no copy and fits nowhere, but needs a holder to report and retry it
 			candidates, _ := d.Pins.Look(nil)
-			candidates = slices.DeleteFunc(slices.Clone(candidates), func(c allocator.Candidate) bool { return !c.Usable || c.Leaving })
+			candidates = slices.DeleteFunc(slices.Clone(candidates), func(c allocator.Candidate) bool {
+				return !c.Usable || c.Leaving || c.Violates(current.Require, current.Avoid)
+			})
 			if len(candidates) == 0 {
-				return nil, api.Errorf(api.CodeNotEnoughPeers, "no other peer can take pins; see 'cluster-ctl peers ls' for the reasons")
+				return nil, api.Errorf(api.CodeNotEnoughPeers, "no other peer can take %s; see 'cluster-ctl peers ls' for their states and tags", pin.Cid)
 			}
 			emptiest := slices.MaxFunc(candidates, func(a, b allocator.Candidate) int { return cmp.Compare(a.Free, b.Free) })
 			current.Allocations = []peer.ID{emptiest.ID}

@@ -45,7 +45,7 @@ func (m *Meter) commit(ctx context.Context, commands [][]byte) error {
 	}
 	results, err := m.Log.ProposeAll(ctx, commands)
 	for _, value := range results {
-		if result, ok := value.(*state.Result); ok && result.Err != nil && !errors.Is(result.Err, api.ErrConflict) {
+		if result, ok := value.(*state.Result); ok && result.Err != nil && !errors.Is(result.Err, api.ErrConflict) && api.CodeOf(result.Err) != api.CodeOverQuota {
 			return result.Err
 		}
 	}
@@ -77,6 +77,7 @@ func (m *Meter) plan(b *batch, o *observation) error {
 	}
 	var put []api.Claim
 	complete, coded := true, false
+	slices.SortStableFunc(o.claims, m.targetsLast)
 	for _, polled := range o.claims {
 		claim, exists := set.Find(polled.Namespace, polled.ID.Key)
 		switch size, known := o.SizeAt(claim.Options.Mode); {
@@ -92,6 +93,11 @@ func (m *Meter) plan(b *batch, o *observation) error {
 			// It stays pending and uncharged, as if its fetch had stopped (INV-ISOLATED).
 		case m.isTarget(claim) && m.paidByAnother(slices.Concat(set.Claims, put), claim.Namespace):
 			put = append(put, claims.Completed(claim, size)) // the other claim pays for the content
+		case m.exceedsQuota(b, claim, size): // below this limit the holders drop the content
+			if limit := claims.Limit(m.namespace(b, claim.Namespace), claim.Bytes); claim.Limit >= size && limit != claim.Limit {
+				claim.Limit, complete = limit, false
+				put = append(put, claim)
+			}
 		default:
 			if code := m.defaultCode(m.namespace(b, claim.Namespace), set, claim, size); code != "" {
 				claim.Form, coded = api.Form(code), true
@@ -103,20 +109,55 @@ func (m *Meter) plan(b *batch, o *observation) error {
 		return nil
 	}
 	o.changed = true
+	m.queue(b, o, set, put, !complete || coded)
+	return nil
+}
+
+// queue adds the changed claims of one pin to b. rewrites means that more than their sizes change.
+func (m *Meter) queue(b *batch, o *observation, set claims.Set, put []api.Claim, rewrites bool) {
 	cmd := set.Change(put, nil, m.Members, m.Wall())
 	// A claim with a limit is charged together with a new revision of the pin, so that no concurrent write
 	// derives the pin from that limit afterwards.
 	limited := slices.ContainsFunc(o.claims, func(claim api.Claim) bool { return claim.Limit > 0 })
 	inTrash := slices.ContainsFunc(cmd.Put, func(claim api.Claim) bool { return claim.Trashed != nil }) // SetSizesCommand skips these
-	if !complete || coded || cmd.Sharding != nil || limited || inTrash || cmd.Pin.MaxSize != set.Pin.MaxSize {
-		cmd.NoQuota = true
+	if rewrites || cmd.Sharding != nil || limited || inTrash || cmd.Pin.MaxSize != set.Pin.MaxSize {
+		cmd.NoQuota = !m.quotaDecides(b, set, put)
 		b.commands = append(b.commands, cmd.Encode())
-		return nil
+		return
 	}
 	for _, claim := range put {
 		b.sizes = append(b.sizes, state.ClaimSize{Namespace: claim.Namespace, ID: claim.ID, Mode: claim.Options.Mode, Bytes: claim.Bytes})
 	}
-	return nil
+}
+
+// binds reports whether the quota may refuse a claim even after its content has been fetched.
+func (m *Meter) binds(claim api.Claim) bool {
+	return claim.AwaitsQuota() && m.State.Version() >= api.QuotasBindSince
+}
+
+// exceedsQuota reports whether a claim that no peer has reported as pinned is larger than its namespace has room for.
+func (m *Meter) exceedsQuota(b *batch, claim api.Claim, size uint64) bool {
+	allowed, limited := claims.Allowance(m.namespace(b, claim.Namespace), claim.Bytes)
+	return m.binds(claim) && limited && size > max(allowed, claim.Bytes)
+}
+
+// quotaDecides reports whether the log may refuse to store put, as it must if an upload has just taken the room.
+func (m *Meter) quotaDecides(b *batch, set claims.Set, put []api.Claim) bool {
+	return !slices.ContainsFunc(put, func(claim api.Claim) bool {
+		before, _ := set.Find(claim.Namespace, claim.ID.Key)
+		return !m.binds(before) && m.namespace(b, claim.Namespace).Quota.MaxBytes > 0
+	})
+}
+
+// targetsLast orders the claims that pay for a CID before those that they pay for.
+func (m *Meter) targetsLast(a, b api.Claim) int {
+	switch {
+	case m.isTarget(a) == m.isTarget(b):
+		return 0
+	case m.isTarget(a):
+		return 1
+	}
+	return -1
 }
 
 // defaultCode returns the erasure code of a namespace if a pending claim gets it with its first size, or "". The claims of
@@ -138,7 +179,7 @@ func (m *Meter) isTarget(claim api.Claim) bool { return claims.IsTarget(claim, m
 // only targets, the first to be measured does.
 func (m *Meter) paidByAnother(all []api.Claim, namespace string) bool {
 	return slices.ContainsFunc(all, func(other api.Claim) bool {
-		return other.Namespace == namespace && other.Options.Mode == api.ModeRecursive && (!other.Pending || !m.isTarget(other))
+		return other.Namespace == namespace && other.Options.Mode == api.ModeRecursive && (!other.Pending || !m.isTarget(other) && !m.binds(other))
 	})
 }
 
@@ -150,7 +191,7 @@ func (m *Meter) paidByTrash(set claims.Set, namespace string, size uint64) bool 
 
 // isOversized reports whether a claim got past its limits only because another namespace's claim let the
 // fetch go on. The holders drop such content when that claim goes. Content that was fetched for the
-// namespace alone, or may have been reported to it as pinned, is charged even if it no longer fits.
+// namespace alone, or may have been reported to it as pinned, is left to exceedsQuota.
 func (m *Meter) isOversized(b *batch, o *observation, set claims.Set, claim api.Claim, size uint64) bool {
 	if claim.Options.Mode == api.ModeDirect {
 		return false

@@ -64,7 +64,7 @@ func (s *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Se
 			consider, resting := s.Pins.Consider(), s.Peers.Resting()
 			s.noteCrowded(page, &unmet.crowded)
 			for _, pin := range page {
-				if !s.handles(pin) {
+				if !s.handles(pin) && !(pin.IsEverywhere() && pin.HasTags()) { // an earlier release accepted that
 					continue
 				}
 				decision, err := consider(pin)

@@ -147,6 +147,9 @@ func (s *defaultsSource) adapt(ctx context.Context, order api.PolicyOrder, pin a
 		return cmp.Or(err, agreement.ErrNothingToDo)
 	}
 	next := &adapted.next
+	if next.IsEverywhere() && next.HasTags() {
+		return api.Errorf(api.CodeInvalid, "a pin on every peer cannot obey require or avoid; give it a number of replicas, or change the defaults")
+	}
 	var info api.GlobalPinInfo
 	if !next.IsEverywhere() && (pin.IsEverywhere() || len(pin.Allocations) > next.ReplicationFactorMax) {
 		// Some holders must go: keep those with a complete copy.

@@ -190,5 +190,5 @@ func (r *Rebalancer) plan(ctx context.Context) (api.Rebalance, []api.Share, erro
 
 func (r *Rebalancer) allocationRequest(pin api.Pin) allocator.Request {
 	return allocator.Request{Cid: pin.Cid.Cid, Min: pin.ReplicationFactorMin, Max: pin.ReplicationFactorMax, Have: pin.Allocations,
-		Require: pin.Require, Avoid: pin.Avoid, SpreadBy: pin.SpreadBy, Siblings: siblings.Holders(r.State, pin)}
+		Named: pin.UserAllocations, Require: pin.Require, Avoid: pin.Avoid, SpreadBy: pin.SpreadBy, Siblings: siblings.Holders(r.State, pin)}
 }

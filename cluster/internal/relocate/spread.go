@@ -42,11 +42,11 @@ func (r *Relocator) Rebalancing(pin api.Pin) bool {
 	return gives && !pin.IsEverywhere() && len(pin.Allocations) > pin.ReplicationFactorMax
 }
 
-// BestSpread has the allocator place a pin as if the ranked holders were the only peers with space. Their order
-// decides among those that meet the constraints and the spread equally well.
+// BestSpread has the allocator place a pin as if the ranked holders were the only peers with space. Named holders come
+// first, and those against the pin's tags last. The order decides among those that are spread equally well.
 func (r *Relocator) BestSpread(members *peers.Peers, pin api.Pin, ranked []peer.ID) ([]peer.ID, error) {
 	request := allocator.Request{Cid: pin.Cid.Cid, Min: pin.ReplicationFactorMax, Max: pin.ReplicationFactorMax,
-		Affinity: ranked, Require: pin.Require, Avoid: pin.Avoid, SpreadBy: pin.SpreadBy}
+		Affinity: ranked, Named: pin.UserAllocations, Require: pin.Require, Avoid: pin.Avoid, SpreadBy: pin.SpreadBy}
 	stays := func(id peer.ID) bool {
 		view, known := members.View(id)
 		return known && !view.State.Lost() && !members.Draining(id)
@@ -63,6 +63,11 @@ func (r *Relocator) BestSpread(members *peers.Peers, pin api.Pin, ranked []peer.
 		candidates = append(candidates, allocator.Candidate{ID: id, Tags: view.Report.Tags, Silent: view.Report.Version == "",
 			Live: true, Usable: i < len(ranked), Free: math.MaxInt64})
 	}
-	decision, err := allocator.NewPeers(candidates, r.SpreadBy).Place(request)
+	holders := allocator.NewPeers(candidates, r.SpreadBy)
+	request.Prefer = Without(ranked, Without(ranked, pin.UserAllocations))
+	if complying := Without(ranked, holders.Violating(pin.Require, pin.Avoid)); pin.HasTags() && len(complying) < request.Max {
+		request.Prefer, request.Named, request.Require, request.Avoid = complying, complying, nil, nil
+	}
+	decision, err := holders.Place(request)
 	return decision.Allocations, err
 }

@@ -32,6 +32,7 @@ type count struct {
 	began      time.Time     // by the wall clock
 	unreadable []pinSet      // by zone
 	avoidable  pinSet        // unreadable without some zone, although a better spread exists
+	named      []uint64      // by zone, the unreadable pins whose holders a user named
 	misplaced  bool          // some pin can be spread better
 	unlisted   []peer.ID     // they are up, but did not list all the pins that they lack
 	pause      time.Duration // before the next count of the same peers
@@ -66,7 +67,8 @@ type scan struct {
 // countPins asks the peers that are up for their unfinished pins, and takes their other pins as complete.
 func (s *Survey) countPins(ctx context.Context, m *members) (*count, error) {
 	c := &scan{Survey: s, members: m, doubts: s.Peers.Doubts(), lacks: make([]map[api.Cid]bool, len(m.all)),
-		count: count{topology: m.topology(), began: s.Relocator.Wall().UTC(), unreadable: make([]pinSet, len(m.zones))}}
+		count: count{topology: m.topology(), began: s.Relocator.Wall().UTC(), unreadable: make([]pinSet, len(m.zones)),
+			named: make([]uint64, len(m.zones))}}
 	var lists sync.WaitGroup
 	for _, i := range m.up {
 		lists.Go(func() { c.lacks[i] = s.unfinishedAt(ctx, m.all[i].ID, maxUnfinished/len(m.up)) })
@@ -142,7 +144,9 @@ func (c *scan) add(ctx context.Context, pin api.Pin, consider func(api.Pin) (all
 		if whole := layout.Of(root); form.IsPart() && !(whole.Contains(pin) && whole.DependsOnShards()) {
 			return // no read needs this shard
 		}
-		c.unreadable[z].add(root)
+		if c.unreadable[z].add(root); !form.IsPart() && !misplaced && len(pin.UserAllocations) > 0 {
+			c.named[z]++
+		}
 		if !exposed && (misplaced || form.Coded() && anyMisplaced(parts, consider)) {
 			c.avoidable.add(root)
 		}

@@ -38,7 +38,13 @@ func (s *Survey) Zones() (out []api.ZoneLoss) {
 		if !counted {
 			remedies = append(remedies, "The leader is counting the pins; check again.")
 		} else if loss.UnreadablePins, loss.CountedAt = new(last.unreadable[z].pins), last.began; *loss.UnreadablePins > 0 {
-			remedies = append(remedies, s.pinsRemedy(m, last))
+			if *loss.UnreadablePins > last.named[z] {
+				remedies = append(remedies, s.pinsRemedy(m, last))
+			}
+			if last.named[z] > 0 {
+				remedies = append(remedies, fmt.Sprintf("Pins that stay on holders named with --allocations, all in this zone: %d. "+
+					"Name a peer in another zone, or let them spread with 'cluster-ctl pin add --clear allocations'.", last.named[z]))
+			}
 		}
 		loss.Expendable, loss.Remedy = len(remedies) == 0, strings.Join(remedies, " ")
 		out = append(out, loss)

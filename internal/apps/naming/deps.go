@@ -24,6 +24,7 @@ type Cluster interface {
 // Pinset reads this peer's replica of the pinset.
 type Pinset interface {
 	Get(cid.Cid) (api.Pin, bool, error)
+	ClaimsOn(cid.Cid) ([]api.Claim, error)
 	ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error)
 	NewestClaims(context.Context, api.PinFilter) iter.Seq2[api.Claim, error]
 	Records(kind, namespace string) iter.Seq2[state.Record, error]

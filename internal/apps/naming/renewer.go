@@ -70,7 +70,7 @@ func (r *renewer) maintainLoop(ctx context.Context) {
 		e, err := r.load()
 		if err == nil {
 			for _, u := range pending.Take() {
-				watched[u.Pin.Cid] = hasCopy(u)
+				watched[u.Pin.Cid] = r.hasCopy(u)
 			}
 			e, err = r.maintain(ctx, e, watched)
 			watchPending(pending, e, watched)

@@ -18,8 +18,18 @@ import (
 // pathTimeout bounds the lookup of a path in content that the cluster has.
 const pathTimeout = 5 * time.Second
 
-func hasCopy(u watch.Update) bool {
-	return u.Pin.Mode.Covers(api.ModeRecursive) && u.Copies().HasCopy()
+// hasCopy reports whether all of a pin is stored, and no quota can take it away again.
+func (d Deps) hasCopy(u watch.Update) bool {
+	if !u.Pin.Mode.Covers(api.ModeRecursive) || !u.Copies().HasCopy() {
+		return false
+	}
+	if !u.Pin.Claimed || u.Pin.MaxSize == 0 {
+		return true
+	}
+	claims, _ := d.Pinset.ClaimsOn(u.Pin.Cid.Cid) // after an error the next update decides
+	return slices.ContainsFunc(claims, func(claim api.Claim) bool {
+		return claim.Options.Mode.Covers(api.ModeRecursive) && !claim.AwaitsQuota()
+	})
 }
 
 func isBelowRoot(target api.Path) bool { return path.Dir(string(target)) != "/ipfs" }
@@ -38,8 +48,8 @@ func (d Deps) willComplete(e entry, root api.Cid) bool {
 func (d Deps) isComplete(ctx context.Context, target api.Path) bool {
 	bounded, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
-	updates, _ := d.Watcher.FreshUntil(bounded, hasCopy, rootOf(target))
-	return slices.ContainsFunc(updates, hasCopy) && d.checkPath(ctx, target) == nil
+	updates, _ := d.Watcher.FreshUntil(bounded, d.hasCopy, rootOf(target))
+	return slices.ContainsFunc(updates, d.hasCopy) && d.checkPath(ctx, target) == nil
 }
 
 // checkPath looks up a target in the blocks that the cluster has. Errors: invalid if it does not exist; others are temporary.

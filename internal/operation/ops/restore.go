@@ -87,7 +87,7 @@ type RestorePlacement struct {
 // may have fewer peers than the original.
 func (p RestorePlacement) PinOptions() api.PinOptions {
 	return api.PinOptions{ReplicationFactorMin: min(p.Min, 1), ReplicationFactorMax: p.Max, Mode: p.Mode,
-		Require: p.Require, Avoid: p.Avoid, SpreadBy: p.SpreadBy, UserAllocations: p.Holders}
+		Require: p.Require, Avoid: p.Avoid, SpreadBy: p.SpreadBy, Prefer: p.Holders}
 }
 
 // PlaceRestored is like the placement of an add, but does not prefer the peer that receives the request,

@@ -77,7 +77,7 @@ func unusedWithoutPin(p api.AddParams) []string {
 		o.Mode = ""
 	}
 	if !p.OnlyHash {
-		o.UserAllocations, o.Require, o.Avoid, o.SpreadBy, o.PinUpdate = nil, nil, nil, nil, api.Cid{}
+		o.UserAllocations, o.Prefer, o.Require, o.Avoid, o.SpreadBy, o.PinUpdate = nil, nil, nil, nil, nil, api.Cid{}
 	}
 	if !p.OnlyHash && !p.Local {
 		o.ReplicationFactorMin, o.ReplicationFactorMax = 0, 0

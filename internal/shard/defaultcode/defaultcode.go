@@ -26,7 +26,7 @@ func Applies(namespace api.Namespace, o api.PinOptions, size uint64) bool {
 			return false
 		}
 	}
-	chooses := o.InShards() || o.ReplicationFactorMin != 0 || o.ReplicationFactorMax != 0 || len(o.UserAllocations)+len(o.Require)+len(o.Avoid) > 0
+	chooses := o.InShards() || o.ReplicationFactorMin != 0 || o.ReplicationFactorMax != 0 || len(o.UserAllocations)+len(o.Prefer) > 0 || o.HasTags()
 	return !chooses && o.Mode.MaxDepth() < 0 && !o.PinUpdate.Defined() && !(api.Pin{PinOptions: o}).IsFiles()
 }
 

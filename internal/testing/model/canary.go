@@ -63,7 +63,7 @@ func (r *run) randomFile(chunks int) []byte {
 func copiesOn(peers ...Peer) api.PinOptions {
 	options := api.PinOptions{ReplicationFactorMin: min(len(peers), defaultCopies), ReplicationFactorMax: len(peers)}
 	for _, p := range peers {
-		options.UserAllocations = append(options.UserAllocations, p.ID)
+		options.Prefer = append(options.Prefer, p.ID)
 	}
 	return options
 }

@@ -154,11 +154,7 @@ func (m *promises) allowForms(match func(claimID, claim) bool, forms formSet) {
 // its namespace has chosen since. The namespace's other claims may get the old one.
 func (m *promises) mixForms(id claimID, c *claim) {
 	own := ownedBy(id.namespace, id.item)
-	// The claim may list a default code that it never had, so a weaker code need not be new to it.
-	weaker := m.exists(func(other claimID, o claim) bool {
-		return own(other, o) && o.forms.codes() != 0 && o.survives < c.survives
-	})
-	if since := m.formsOf(own); since&^c.forms != 0 || weaker {
+	if since := m.formsOf(own); since&^c.forms != 0 {
 		c.forms |= since
 		c.survives = min(c.survives, c.promised())
 		c.spare = min(c.spare, c.survives)

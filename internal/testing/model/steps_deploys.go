@@ -24,12 +24,12 @@ const (
 )
 
 func deployKinds() []kind {
-	return []kind{{name: "outgrow quota", feature: names, weight: 3, perform: (*run).outgrowQuota,
+	return append(boundKinds(), kind{name: "outgrow quota", feature: names, weight: 3, perform: (*run).outgrowQuota,
 		draw: func(g generator, s *Step) {
 			clusterWide(g, s)
 			s.Name = oneOf(g.rng, "max-bytes", "max-pins", withTrash, withAll)
 		},
-		possible: func(r *run, _ Step) bool { return r.variant == nil }}} // it changes nothing that a property compares
+		possible: func(r *run, _ Step) bool { return r.variant == nil }}) // it changes nothing that a property compares
 }
 
 // outgrowQuota deploys a site until the quota s.Name has no room for its oldest target, which must go instead of a

@@ -144,11 +144,11 @@ func TestCopiesSpreadOverANewZone(t *testing.T) {
 		if want := `holdfast_zone_loss_unreadable_pins{domain="zone=a"} 2`; !strings.Contains(s.get("/metrics"), want) {
 			t.Errorf("the metrics lack %s", want)
 		}
-		for n, second := range s.Peers()[1:] {
-			result := s.Pin(s.Leader(), 3+n, api.PinOptions{UserAllocations: []peer.ID{s.Peers()[0].ID, second.ID}})
-			if strings.Contains(result.Warning, "a copy will move") == (second == added) {
-				t.Errorf("with %s, the warning is %q", second.Name, result.Warning)
-			}
+		s.Pin(s.Leader(), 3, api.PinOptions{UserAllocations: []peer.ID{s.Peers()[0].ID, s.Peers()[1].ID}})
+		time.Sleep(5 * time.Minute)
+		s.awaitLosses("a:no,3 b:yes,0")
+		if got := s.get("/health/check"); !strings.Contains(got, "named with --allocations, all in this zone: 1") {
+			t.Errorf("the verdict is %s", got)
 		}
 	})
 }

@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -16,23 +15,21 @@ import (
 func TestPlacementKeepsLessOnlyWithTheRight(t *testing.T) {
 	simulate(t, Options{Peers: 5, Configure: taggedInTurn("zone", "abbbc")}, func(c *Cluster) {
 		d := c.newMovedDAG().store(replicas(1, 3))
-		require := func(tag string, scope api.Scope) (result api.PinResult) {
+		require := func(tag string, scope api.Scope, want api.Code) {
 			options, by := replicas(1, 3), api.Caller{Token: "t", Scopes: api.NewScopes(api.ScopePin, scope)}
 			options.Require = []string{tag}
-			d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) (err error) {
-				result, err = via.Pin(api.WithCaller(ctx, by), api.PinRequest{Cid: d.root, Options: options})
-				return err
+			d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) error {
+				result, err := via.Pin(api.WithCaller(ctx, by), api.PinRequest{Cid: d.root, Options: options})
+				if api.CodeOf(err) != want || err == nil && len(result.Pin.Require) == 0 {
+					t.Errorf("%s with the scope %s: %+v, %v", tag, scope, result, err)
+				}
+				return nil
 			})
-			return result
 		}
-		if warning := require("zone=a", api.ScopeRead).Warning; !strings.Contains(warning, "the scope unpin") {
-			t.Errorf("the warning is %q", warning)
-		}
+		require("zone=a", api.ScopeRead, api.CodeForbidden)
 		d.expectWhole(3)
-		if result := require("zone=b", api.ScopeRead); result.Warning != "" || len(result.Pin.Require) == 0 {
-			t.Errorf("a tag that costs no copy has no effect: %+v", result)
-		}
-		require("zone=a", api.ScopeUnpin)
+		require("zone=b", api.ScopeRead, "") // it costs no copy
+		require("zone=a", api.ScopeUnpin, "")
 		d.expectWhole(1)
 	})
 }
@@ -58,30 +55,29 @@ func TestPlacementKeepsTheCopyOfAHolderThatIsDown(t *testing.T) {
 		defer c.Start(down)
 		for _, tag := range []string{"zone=a", "zone=b", "zone=c"} {
 			options.Avoid = []string{tag}
-			d.pinAs(d.root, options)
-			if root, _ := d.stored(); len(root.Avoid) > 0 {
-				t.Errorf("the protected pin avoids %v", root.Avoid)
-			}
+			d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) error {
+				if _, err := via.Pin(ctx, api.PinRequest{Cid: d.root, Options: options}); api.CodeOf(err) != api.CodeProtected {
+					t.Errorf("the protected pin avoids %s: %v", tag, err)
+				}
+				return nil
+			})
 		}
 	})
 }
 
-// INV-ISOLATED: only one peer has the tag that default requires.
-func TestTagsOfAnotherNamespaceCostNoCopy(t *testing.T) {
+// Only one peer has the tag that default requires. The other namespace gets its copies when that claim has gone.
+func TestTagsBindTheCopiesOfAnotherNamespace(t *testing.T) {
 	slow.Test(t)
-	for copies, options := range map[int]api.PinOptions{2: {Avoid: []string{"disk=c"}}, 3: {Erasure: "2+2"}} {
-		t.Run(fmt.Sprint(copies), func(t *testing.T) {
-			simulate(t, Options{Peers: 4, Configure: taggedInTurn("disk", "abbb")}, func(c *Cluster) {
-				d := c.withCustomers()
-				d.pinIn(api.DefaultNamespace, api.PinOptions{Require: []string{"disk=a"}})
-				d.expectWhole(1)
-				d.pinIn("a", options)
-				time.Sleep(5 * time.Minute)
-				d.expectWhole(copies)
-				d.unpinIn("a")
-				time.Sleep(5 * time.Minute)
-				d.expectWhole(1)
-			})
-		})
-	}
+	simulate(t, Options{Peers: 4, Configure: taggedInTurn("disk", "abbb")}, func(c *Cluster) {
+		d, tagged := c.withCustomers(), replicas(1, 2)
+		tagged.Require = []string{"disk=a"}
+		d.pinIn(api.DefaultNamespace, tagged)
+		d.expectWhole(1)
+		d.pinIn("a", replicas(1, 2))
+		time.Sleep(5 * time.Minute)
+		d.expectWhole(1)
+		d.unpinIn(api.DefaultNamespace)
+		time.Sleep(5 * time.Minute)
+		d.expectWhole(2)
+	})
 }

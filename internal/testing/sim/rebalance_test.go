@@ -63,7 +63,7 @@ func TestRebalanceUnderFaults(t *testing.T) {
 			p.Disk.SetCapacity(100 * blockBytes)
 		}
 		options := replicas(1, 2)
-		options.UserAllocations = []peer.ID{peers[0].ID, peers[1].ID}
+		options.Prefer = []peer.ID{peers[0].ID, peers[1].ID}
 		for i := range balancedPins {
 			c.Pin(c.Leader(), drained+i, options)
 		}
@@ -108,7 +108,7 @@ func TestRebalanceUnderFaults(t *testing.T) {
 				t.Errorf("pin %d is on %v", drained+i, holders)
 			}
 			for _, id := range holders {
-				moved += oneIf(!slices.Contains(options.UserAllocations, id))
+				moved += oneIf(!slices.Contains(options.Prefer, id))
 			}
 		}
 		changes, known := c.Leader().proc.Load().daemon.Pinset().Changes(since)

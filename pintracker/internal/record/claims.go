@@ -146,10 +146,24 @@ func (p *Policy) Pinned(rec Record, pin api.Pin, now int64) Record {
 	return rec
 }
 
-// Oversized reports whether the content was fetched for another namespace, and exceeds the limits of all
+// Oversized reports whether the holder must give up the content of a pin, because no claim accepts its size.
+func (p *Policy) Oversized(r *Record, pin api.Pin, claims []api.Claim) bool {
+	return r.fetchedForAnother(pin, claims) || p.QuotasBind != nil && r.refusedByQuota(pin, claims) && p.QuotasBind()
+}
+
+// refusedByQuota reports whether the content exceeds what the quota has left for each claim that asks for it. A direct
+// claim that has been charged keeps its block.
+func (r *Record) refusedByQuota(pin api.Pin, claims []api.Claim) bool {
+	return len(claims) > 0 && pin.MaxSize > 0 && r.Bytes > uint64(pin.MaxSize) && !slices.ContainsFunc(claims, func(claim api.Claim) bool {
+		refused := claim.AwaitsQuota() && r.Bytes > claim.Limit && (claim.Bytes == 0 || claim.Options.Mode != api.ModeDirect)
+		return claim.Options.Mode.Covers(pin.Mode) && !refused
+	})
+}
+
+// fetchedForAnother reports whether the content was fetched for another namespace, and exceeds the limits of all
 // claims that still ask for it. None of these has been charged for it or told that it is pinned. That
 // excludes shallow claims, which are reported as pinned before they are measured.
-func (r *Record) Oversized(pin api.Pin, claims []api.Claim) bool {
+func (r *Record) fetchedForAnother(pin api.Pin, claims []api.Claim) bool {
 	if !r.Claims.Shared || r.Claims.completedFor != "" || !pin.Mode.Covers(api.ModeRecursive) ||
 		pin.MaxSize == 0 || r.Bytes <= uint64(pin.MaxSize) || len(claims) == 0 {
 		return false
@@ -176,7 +190,7 @@ func (p *Policy) followClaims(rec *Record, pin api.Pin) (startOver bool) {
 	before := rec.Claims
 	switch rec.setClaims(pin, claims); {
 	case rec.Status == api.StatusPinned:
-		return rec.Oversized(pin, claims)
+		return p.Oversized(rec, pin, claims)
 	case rec.Attempts == 0:
 		return false
 	}

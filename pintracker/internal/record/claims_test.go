@@ -50,7 +50,7 @@ func TestOversized(t *testing.T) {
 		"claims are absent": {nil, true, false},
 	} {
 		rec := Record{Bytes: 100, Claims: Claims{Shared: test.shared}}
-		if got := rec.Oversized(api.Pin{PinOptions: api.PinOptions{MaxSize: 10}}, test.claims); got != test.want {
+		if got := new(Policy).Oversized(&rec, api.Pin{PinOptions: api.PinOptions{MaxSize: 10}}, test.claims); got != test.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}

@@ -30,6 +30,8 @@ type Policy struct {
 	Ahead func() time.Duration
 	// ClaimsOn returns the claims on a CID. It may be nil.
 	ClaimsOn func(cid.Cid) ([]api.Claim, error)
+	// QuotasBind reports whether the cluster has api.QuotasBindSince. It may be nil.
+	QuotasBind func() bool
 }
 
 func (p *Policy) lane(pin api.Pin, shared bool) uint8 {
