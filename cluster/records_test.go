@@ -60,6 +60,30 @@ func TestUploadsUnderTwoNamesAreTwoRecords(t *testing.T) {
 	}
 }
 
+func TestEachRecordIsListedAndUnpinnedAlone(t *testing.T) {
+	for _, name := range []string{"ann/file", "ben/file"} {
+		inBothNamespaces(t, name, func(t *testing.T, w *tenantWorld, ns string) {
+			w.uploadAs(ns, "ann/file")
+			w.uploadAs(ns, "ben/file")
+			for _, filter := range []api.PinFilter{{Name: name}, {NamePrefix: name[:4]}, {Meta: map[string]string{"owner": name}}} {
+				var listed []string
+				filter.Namespace = ns
+				for pin, err := range w.cluster.Allocations(w.as(ns), filter) {
+					wantCode(t, "list", err, "")
+					listed = append(listed, pin.Name, pin.Metadata["owner"])
+				}
+				if !slices.Equal(listed, []string{name, name}) {
+					t.Errorf("%+v lists %q", filter, listed)
+				}
+			}
+			w.bulkLine(w.as(ns), api.BulkLine{Cid: testCid(1), Unpin: true, Options: api.PinOptions{Name: name}})
+			if left := w.claims(ns, 1); len(left) != 1 || left[0].Options.Name == name {
+				t.Errorf("an unpin of the listed line left %+v", left)
+			}
+		})
+	}
+}
+
 func TestPinByNameChangesOneRecord(t *testing.T) {
 	inBothNamespaces(t, "pin", func(t *testing.T, w *tenantWorld, ns string) {
 		w.uploadAs(ns, "ann")

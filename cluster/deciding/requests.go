@@ -31,7 +31,7 @@ func withAdopters(set claims.Set, primary api.Claim, req *api.PinRequest) (put [
 		if request.Options.Priority == "" && from.Priority == api.PriorityLow {
 			request.Options.Priority = from.Priority
 		}
-		if request.ID.IsRequest() && !isFurtherRecord(request) && !sameClaim(old, request) {
+		if request.ID.IsRequest() && !claims.IsFurtherRecord(request) && !sameClaim(old, request) {
 			put = append(put, request)
 		}
 	}
@@ -72,11 +72,11 @@ func whereListed(others []api.Claim) (text string) {
 		text += " 'cluster-ctl sync --list --name NAME' lists the versions of a sync."
 	}
 	if slices.ContainsFunc(others, func(other api.Claim) bool {
-		return other.ID.IsRequest() && other.Options.Metadata[managed.SyncNameKey] == "" && !isFurtherRecord(other)
+		return other.ID.IsRequest() && other.Options.Metadata[managed.SyncNameKey] == "" && !claims.IsFurtherRecord(other)
 	}) {
 		text += " The Pinning Service API lists its requests."
 	}
-	if at := slices.IndexFunc(others, isFurtherRecord); at >= 0 {
+	if at := slices.IndexFunc(others, claims.IsFurtherRecord); at >= 0 {
 		text += fmt.Sprintf(" It was also uploaded as %+q; --name selects that record.", others[at].Options.Name)
 	}
 	return text

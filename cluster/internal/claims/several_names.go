@@ -40,14 +40,15 @@ func Ambiguous(own []api.Claim) bool {
 }
 
 // OnlyName returns the name that a bulk line gives for a CID if its unpin leaves the other names, and else "". The
-// name in a listing of all pins is the newest, and stands for all unless the claims are Ambiguous. Any other comes
-// from a listing by name.
+// name in a listing of all pins is the newest, and stands for all unless the claims are Ambiguous or were uploaded
+// under several names. Any other comes from a listing by name.
 func OnlyName(own []api.Claim, name string) string {
 	if name == "" || len(own) < 2 {
 		return ""
 	}
 	names := namesOf(current(own))
-	if newest, _ := api.MergeClaims(own); len(names) > 1 && slices.Contains(names, name) && (newest.Name != name || Ambiguous(own)) {
+	uploads := slices.ContainsFunc(own, IsFurtherRecord)
+	if newest, _ := api.MergeClaims(own); (uploads || len(names) > 1) && slices.Contains(names, name) && (uploads || newest.Name != name || Ambiguous(own)) {
 		return name
 	}
 	return ""

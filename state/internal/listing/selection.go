@@ -152,7 +152,7 @@ type placedFunc func(r row, pin *statepb.Pin, own []*statepb.Claim) (bool, error
 // viewOf returns the view of a pin with the name, metadata and time of the claim in r.
 func (s *Selection) viewOf(r row, pin *statepb.Pin, own []*statepb.Claim) (api.Pin, error) {
 	view, err := layout.View(r.cid, pin, own, s.Peers)
-	if err != nil || s.filter.Name == "" {
+	if err != nil || !s.selectsByLabel() {
 		return view, err
 	}
 	claim, err := claimOf(r)
@@ -171,20 +171,34 @@ func (s *Selection) eachView(read order, fn placedFunc) error {
 	})
 }
 
-// shown is layout.ShownClaim, except that a filter with an exact name also finds a CID under its earlier names.
+// selectsByLabel reports whether the filter has a condition on the name or the metadata.
+func (s *Selection) selectsByLabel() bool {
+	return s.filter.Name != "" || s.filter.NamePrefix != "" || len(s.filter.Meta) > 0
+}
+
+// shown is layout.ShownClaim, except that a filter by name or metadata also finds a CID under its earlier names.
 // Replaced claims and those of IPNS names stay hidden.
 func (s *Selection) shown(own []*statepb.Claim) *statepb.Claim {
 	newest := layout.ShownClaim(own)
-	if s.filter.Name == "" || string(newest.Options.Name) == s.filter.Name {
+	if len(own) == 1 || !s.selectsByLabel() || s.hasLabels(newest.Options) {
 		return newest
 	}
 	named := slices.DeleteFunc(slices.Clone(own), func(claim *statepb.Claim) bool {
-		return string(claim.Options.Name) != s.filter.Name || len(claim.ReplacedBy) > 0 || layout.IsNameKey(claim.Key)
+		return len(claim.Options.Name) == 0 || !s.hasLabels(claim.Options) || len(claim.ReplacedBy) > 0 || layout.IsNameKey(claim.Key)
 	})
 	if len(named) == 0 {
 		return newest
 	}
 	return layout.ShownClaim(named)
+}
+
+// hasLabels reports whether options meet the filter's conditions on the name and the metadata.
+func (s *Selection) hasLabels(options *statepb.Pin) bool {
+	pin := api.Pin{Type: api.TypeData, PinOptions: api.PinOptions{Name: string(options.Name), Metadata: map[string]string{}}}
+	for _, entry := range options.Metadata {
+		pin.Metadata[string(entry.Key)] = string(entry.Value)
+	}
+	return api.PinFilter{Name: s.filter.Name, NamePrefix: s.filter.NamePrefix, Meta: s.filter.Meta}.Selects(pin)
 }
 
 // placement returns a query for the filter's Peer and Types conditions, which apply to a claim's
