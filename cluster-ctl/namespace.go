@@ -71,7 +71,7 @@ func namespaceCreateCommand(p *program) *cli.Command {
 		ArgsUsage: "NAME",
 		Description: "NAME has up to 63 lowercase letters, digits and hyphens. Without flags the namespace has no limits. Give access to " +
 			"it with 'cluster-ctl token create'.\n\n" +
-			"Example:\n  cluster-ctl namespace create acme --max-bytes 10GiB --max-pending 100",
+			"Example:\n  cluster-ctl namespace create acme --max-bytes 10GiB",
 		Flags: namespaceSettingFlags(),
 		Action: func(c *cli.Context) error {
 			name, settings, err := parseNamespaceChange(c)
@@ -213,8 +213,7 @@ func namespaceArg(c *cli.Context) (string, error) {
 
 func namespaceSettingFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "max-bytes", Usage: "limit the total `SIZE` of the pins, such as 10GiB, not counting replicas (0: no limit); " +
-			"pins that are fetched concurrently can exceed it, so set --max-pending too"},
+		&cli.StringFlag{Name: "max-bytes", Usage: "limit the total `SIZE` of the pins, such as 10GiB, not counting replicas (0: no limit)"},
 		&cli.StringFlag{Name: "max-pins", Usage: "limit the `NUMBER` of pins (0: no limit)"},
 		&cli.StringFlag{Name: "max-pending", Usage: "limit the `NUMBER` of pins whose content is not complete yet (0: no limit)"},
 		&cli.StringFlag{Name: "max-rate", Usage: "limit the `NUMBER` of requests per second on each peer (0: no limit)"},
