@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -25,7 +26,7 @@ const (
 	maxFollowOptions = 2048 // bytes of the pin options as a query string
 )
 
-// FollowSpec says which name to follow, and how.
+// FollowSpec says which name to follow, and how. For a name that is already followed, zero values keep its settings.
 type FollowSpec struct {
 	Name string `json:"name"` // /ipns/KEY or /ipns/DOMAIN
 	// Keep is the number of complete versions that stay pinned, including the current one. 0 means 1.
@@ -36,6 +37,37 @@ type FollowSpec struct {
 	// then limits their total size.
 	Pinset  bool       `json:"pinset,omitempty"`
 	Options PinOptions `json:"options"` // the pin options of each version
+	// Reset applies to one request. It can also clear keep and interval.
+	Reset Reset `json:"-" codec:"-"`
+}
+
+// Amended returns the settings s with the changes of a request. Errors have code invalid.
+func (s FollowSpec) Amended(request FollowSpec) (FollowSpec, error) {
+	ofPins := Reset{All: request.Reset.All}
+	if ofPins.All {
+		s = FollowSpec{}
+	}
+	for _, name := range request.Reset.Clear {
+		switch name {
+		case "keep":
+			s.Keep = 0
+		case "interval":
+			s.IntervalSeconds = 0
+		default:
+			ofPins.Clear = append(ofPins.Clear, name)
+		}
+	}
+	if err := ofPins.Validate(); err != nil {
+		return s, Errorf(CodeInvalid, "%w; a follow also has keep and interval", err)
+	}
+	return FollowSpec{Name: request.Name, Keep: cmp.Or(request.Keep, s.Keep), IntervalSeconds: cmp.Or(request.IntervalSeconds, s.IntervalSeconds),
+		Pinset: request.Pinset || s.Pinset, Options: ofPins.Apply(s.Options).Amended(request.Options)}.Normalized()
+}
+
+// Validate checks a request as if the name were new. Errors have code invalid.
+func (s FollowSpec) Validate() error {
+	_, err := FollowSpec{}.Amended(s)
+	return err
 }
 
 // FollowState summarizes a follow.

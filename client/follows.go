@@ -10,10 +10,9 @@ import (
 )
 
 // AddFollow makes the cluster pin each new target of an IPNS key or a DNSLink domain. If the name is
-// already followed, spec replaces all its settings. It succeeds even if the name does not resolve yet.
+// already followed, spec changes the settings that it sets or resets. It succeeds even if the name does not resolve yet.
 func (c *Client) AddFollow(ctx context.Context, spec api.FollowSpec) (api.Follow, error) {
-	spec, err := spec.Normalized()
-	if err != nil {
+	if err := spec.Validate(); err != nil {
 		return api.Follow{}, err
 	}
 	return invoke(ctx, c.sender, ops.AddFollow, spec)

@@ -42,15 +42,15 @@ func followAddCommand(p *program) *cli.Command {
 		ArgsUsage: "/ipns/NAME",
 		Description: "NAME is an IPNS key or a DNSLink domain. A version stays pinned until a newer one is complete. Nothing is unpinned " +
 			"if the name does not resolve, or if its new target is too large or unavailable.\n\n" +
-			"If the name is already followed, the flags replace all its settings.\n\n" +
+			"If the name is already followed, only the settings that you give change.\n\n" +
 			"Example:\n  cluster-ctl follow add /ipns/docs.example.org --keep 3 --max-size 10GiB",
 		Flags: slices.Concat([]cli.Flag{
-			&cli.IntFlag{Name: "keep", Value: 1, Usage: "keep the last `N` complete versions pinned"},
+			&cli.IntFlag{Name: "keep", DefaultText: "as before, at first 1", Usage: "keep the last `N` complete versions pinned"},
 			&cli.StringFlag{Name: "max-size", Usage: "refuse a version that is larger than `BYTES`, such as 10GiB"},
-			&cli.DurationFlag{Name: "interval", Value: api.DefaultFollowInterval, Usage: "check the name every `DURATION`"},
+			&cli.DurationFlag{Name: "interval", DefaultText: "as before, at first 5m", Usage: "check the name every `DURATION`"},
 			&cli.BoolFlag{Name: "pinset", Usage: "the name points to a published pinset: pin its entries, up to --max-size in all"},
 			&cli.StringFlag{Name: "budget", Usage: "short for --pinset --max-size `BYTES`"},
-		}, optionFlags(applies), followWaitFlags()),
+		}, optionFlags(applies), resetFlags(), followWaitFlags()),
 		Action: func(c *cli.Context) error {
 			spec, err := p.parseFollowSpec(c)
 			if err != nil {
@@ -70,11 +70,11 @@ func (p *program) parseFollowSpec(c *cli.Context) (spec api.FollowSpec, err erro
 	interval := c.Duration("interval")
 	spec = api.FollowSpec{Keep: c.Int("keep"), IntervalSeconds: int64(interval / time.Second), Pinset: c.Bool("pinset") || c.IsSet("budget")}
 	switch {
-	case spec.Keep < 1:
+	case c.IsSet("keep") && spec.Keep < 1:
 		return spec, usagef("--keep must be at least 1")
 	case spec.Pinset && c.IsSet("keep"):
 		return spec, usagef("a followed pinset keeps only its current version; omit --keep")
-	case interval < api.MinFollowInterval:
+	case c.IsSet("interval") && interval < api.MinFollowInterval:
 		return spec, usagef("--interval must be at least 1s")
 	case c.IsSet("budget") && c.IsSet("max-size"):
 		return spec, usagef("--budget sets --max-size; give only one of them")
@@ -89,7 +89,10 @@ func (p *program) parseFollowSpec(c *cli.Context) (spec api.FollowSpec, err erro
 	if spec.Options, err = p.pinOptions(c); err != nil {
 		return spec, err
 	}
-	if spec, err = spec.Normalized(); err != nil {
+	if spec.Reset, err = readOptionReset(c, spec.Options); err != nil {
+		return spec, err
+	}
+	if err := spec.Validate(); err != nil {
 		return spec, usagef("%v", err)
 	}
 	return spec, nil

@@ -12,7 +12,7 @@ import (
 // Follows manages the followed names of the caller's namespace. Every method takes the caller from ctx
 // (api.CallerOf). Names are in the form that api.ParseIPNSName returns.
 type Follows interface {
-	// AddFollow follows a name, or replaces the settings of its follow.
+	// AddFollow follows a name, or changes the settings of its follow; see api.FollowSpec.Amended.
 	AddFollow(ctx context.Context, spec api.FollowSpec) (api.Follow, error)
 	Follows(ctx context.Context) iter.Seq2[api.Follow, error]
 	Follow(ctx context.Context, name string) (api.Follow, error)
@@ -38,8 +38,7 @@ func (s *server) followOperations() []entry {
 }
 
 func (s *server) addFollow(ctx context.Context, spec api.FollowSpec) (api.Follow, error) {
-	spec, err := spec.Normalized()
-	if err != nil {
+	if err := spec.Validate(); err != nil {
 		return api.Follow{}, err
 	}
 	return s.config.Follows.AddFollow(ctx, spec)

@@ -316,8 +316,8 @@ func TestAddingAgainDropsKeptVersionsOnlyWithTheScopeUnpin(t *testing.T) {
 		if _, err := w.service.Add(ctx, api.FollowSpec{Name: w.name, Keep: 1}); api.CodeOf(err) != api.CodeForbidden {
 			t.Errorf("keeping one of two versions: %v", err)
 		}
-		if _, err := w.service.Add(ctx, api.FollowSpec{Name: w.name, Keep: 2}); err != nil {
-			t.Errorf("keeping both: %v", err)
+		if _, err := w.service.Add(ctx, api.FollowSpec{Name: w.name}); err != nil {
+			t.Errorf("keeping both, which is the default: %v", err)
 		}
 	})
 }
@@ -330,6 +330,34 @@ func TestAddingAgainLowersReplicationOnlyWithTheScopeUnpin(t *testing.T) {
 			if got, err := w.service.Add(ctx, spec); err != nil || got.Options.ReplicationFactorMax != 2-lowered {
 				t.Errorf("with the scope %s: %+v, %v", scope, got, err)
 			}
+		}
+	})
+}
+
+func TestAddingAgainChangesOnlyWhatItNames(t *testing.T) {
+	following(t, 3, func(t *testing.T, w *world) {
+		add := func(spec api.FollowSpec) api.FollowSpec {
+			t.Helper()
+			spec.Name = w.name
+			got, err := w.service.Add(caller.Self(t.Context()), spec)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return got.FollowSpec
+		}
+		add(api.FollowSpec{Options: api.PinOptions{ReplicationFactorMin: 3, ReplicationFactorMax: 3, MaxSize: 1000, Metadata: map[string]string{"a": "1"}}})
+		add(api.FollowSpec{IntervalSeconds: 600})
+		got := add(api.FollowSpec{Options: api.PinOptions{Metadata: map[string]string{"b": "2"}}})
+		if o := got.Options; got.Keep != 3 || got.IntervalSeconds != 600 || o.ReplicationFactorMin != 3 || o.MaxSize != 1000 || len(o.Metadata) != 2 {
+			t.Errorf("after three changes: %+v", got)
+		}
+		got = add(api.FollowSpec{Reset: api.Reset{Clear: []string{"keep", "max-size", "meta-a"}}})
+		if o := got.Options; got.Keep != 1 || got.IntervalSeconds != 600 || o.ReplicationFactorMin != 3 || o.MaxSize != 0 || len(o.Metadata) != 1 {
+			t.Errorf("after clearing three: %+v", got)
+		}
+		got = add(api.FollowSpec{Keep: 2, Reset: api.Reset{All: true}})
+		if o := got.Options; got.Keep != 2 || got.Interval() != api.DefaultFollowInterval || o.ReplicationFactorMin != 0 || len(o.Metadata) != 0 {
+			t.Errorf("after replacing all: %+v", got)
 		}
 	})
 }
@@ -372,6 +400,10 @@ func TestErrorsNameTheMissingFlag(t *testing.T) {
 		}
 		w.add(pinset)
 		w.after(0, w.name, api.FollowCurrent, "index")
+		if f, err := w.service.Add(caller.Self(t.Context()), plain); err != nil || !f.Pinset || f.Options.MaxSize != 1000 {
+			t.Errorf("adding it again: %+v, %v", f, err)
+		}
+		plain.Reset.All = true
 		refused(plain, "give --budget again")
 		pinset.Keep = 2
 		refused(pinset, "omit keep")

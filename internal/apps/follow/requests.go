@@ -132,7 +132,7 @@ func (l *Leader) admitAdd(ctx context.Context, key followKey, spec api.FollowSpe
 	case r.Removing:
 		return nil, api.Errorf(api.CodeConflict, "the follow of %s is still being removed; try again when 'cluster-ctl follow ls' no longer lists it", key.name)
 	case r.Pinset && !spec.Pinset:
-		return nil, api.Errorf(api.CodeConflict, "%s is followed as a pinset with a budget of %s; to change its settings, give --budget again "+
+		return nil, api.Errorf(api.CodeConflict, "%s is followed as a pinset with a budget of %s; to replace its settings, give --budget again "+
 			"(in the API, pinset and max-size)", key.name, r.options.MaxSize)
 	case !r.Pinset && spec.Pinset:
 		return nil, api.Errorf(api.CodeConflict, "%s is already followed without --budget; to follow it as a pinset, first run 'cluster-ctl follow rm %[1]s'", key.name)

@@ -2,6 +2,8 @@ package follow
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -27,12 +29,15 @@ func NewService(deps Deps, sites *Sites, ask func(context.Context, api.FollowReq
 // Sites returns what chooses the versions that gateways serve.
 func (s *Service) Sites() *Sites { return s.sites }
 
-// Add follows a name, or replaces the settings of its follow.
+// Add follows a name, or changes the settings of its follow that spec names.
 func (s *Service) Add(ctx context.Context, spec api.FollowSpec) (api.Follow, error) {
 	if _, err := caller.Require(ctx); err != nil {
 		return api.Follow{}, err
 	}
-	spec, err := spec.Normalized()
+	current, err := s.settings(ctx, spec)
+	if err == nil {
+		spec, err = current.Amended(spec)
+	}
 	if err != nil {
 		return api.Follow{}, err
 	}
@@ -41,6 +46,30 @@ func (s *Service) Add(ctx context.Context, spec api.FollowSpec) (api.Follow, err
 		return api.Follow{}, err
 	}
 	return s.get(ctx, spec.Name, result.Health)
+}
+
+// settings returns what a request changes. A new follow keeps the versions that an earlier one has left pinned.
+// This peer completes the request, because the leader may be of a release that would reset the rest.
+func (s *Service) settings(ctx context.Context, request api.FollowSpec) (api.FollowSpec, error) {
+	name, err := api.ParseIPNSName(request.Name)
+	if err == nil {
+		err = s.deps.Cluster.Barrier(ctx)
+	}
+	if err != nil {
+		return api.FollowSpec{}, err
+	}
+	r, err := s.deps.load(caller.Of(ctx).In(), name)
+	switch {
+	case err == nil:
+		return r.spec(), nil
+	case !errors.Is(err, api.ErrNotFound):
+		return api.FollowSpec{}, err
+	case request.Pinset:
+		return api.FollowSpec{}, nil
+	}
+	left, err := s.deps.versions(ctx, &record{namespace: caller.Of(ctx).In(), name: name})
+	left = slices.DeleteFunc(left, func(v version) bool { return v.Completed.IsZero() })
+	return api.FollowSpec{Keep: min(len(left), api.MaxFollowKeep)}, err
 }
 
 // Check resolves a followed name now. A failed lookup is a result, not an error.

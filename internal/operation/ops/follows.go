@@ -26,18 +26,19 @@ var (
 // AddFollow follows a name.
 var AddFollow = operation.Op[api.FollowSpec, api.Follow]{
 	Method: "POST", Path: "/follows/ipns/{follow}", Scope: api.ScopePin, Reach: route.OneNamespace,
-	Summary: "Follows an IPNS key or a DNSLink domain, or replaces the settings of its follow. The pin options apply to each version; " +
+	Summary: "Follows an IPNS key or a DNSLink domain, or changes the given settings of its follow. The pin options apply to each version; " +
 		"`mode`, expiry, `protect`, `pin-update`, `shard`, `erasure` and `user-allocations` are refused. It succeeds even if the name does not resolve yet.",
 	Errors: route.WithCodes(followErrors, api.CodeNotEnoughPeers, api.CodeOverQuota), Example: "keep=3&max-size=10GiB",
 	Params: param.List[api.FollowSpec]{
 		param.Path("follow", ipnsName, func(r *api.FollowSpec) *string { return &r.Name }),
 		param.Query("keep", versionCount, func(r *api.FollowSpec) *int { return &r.Keep },
-			"complete versions that stay pinned, from 1 (default) to 100"),
+			"complete versions that stay pinned, from 1 to 100; default: as before, at first 1"),
 		param.Query("interval", seconds, func(r *api.FollowSpec) *int64 { return &r.IntervalSeconds },
-			"time between checks, at most `24h`; default: `5m`; below `1m` needs the scope `admin`"),
+			"time between checks, at most `24h`; default: as before, at first `5m`; below `1m` needs the scope `admin`"),
 		param.Query("pinset", param.Bool, func(r *api.FollowSpec) *bool { return &r.Pinset },
 			"the name points to a published pinset; pin its entries, up to `max-size` in all"),
 		param.Within(func(r *api.FollowSpec) *api.PinOptions { return &r.Options }, unshardedOptions(PinOptions)),
+		param.Within(func(r *api.FollowSpec) *api.Reset { return &r.Reset }, Reset...),
 	},
 }
 
