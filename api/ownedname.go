@@ -34,6 +34,12 @@ type OwnedName struct {
 	LastError string `json:"last_error,omitempty"` // why the record cannot be distributed or its target pinned
 }
 
+// PinsTargets reports whether the next publication pins its target, unless it says otherwise. That is false for
+// a name that was last published with NameTarget.NoPin.
+func (n OwnedName) PinsTargets() bool {
+	return n.Path == "" || n.Pinned || strings.HasPrefix(string(n.Path), "/ipns/")
+}
+
 // Defaults and limits of owned names.
 const (
 	DefaultNameTTL      = time.Minute
@@ -52,6 +58,7 @@ type NameTarget struct {
 	TTL      time.Duration // in whole seconds; 0 keeps the name's
 	Lifetime time.Duration // in whole seconds; 0 keeps the name's
 	NoPin    bool          // do not pin the root CID of Path
+	Pin      bool          // pin it; with neither, OwnedName.PinsTargets decides
 }
 
 // NamePublish is a request to publish an owned name.
@@ -129,6 +136,8 @@ func (t NameTarget) validate() (err error) {
 		return Errorf(CodeInvalid, "invalid TTL %s; use whole seconds, from 1s to 366 days", t.TTL)
 	case t.Lifetime != 0 && (t.Lifetime < MinNameLifetime || t.Lifetime > MaxNameLifetime || t.Lifetime%time.Second != 0):
 		return Errorf(CodeInvalid, "invalid lifetime %s; use whole seconds, from 5m (administrators: %s) to 366 days", t.Lifetime, MinNameLifetime)
+	case t.Pin && t.NoPin:
+		return Errorf(CodeInvalid, "the target cannot be both pinned and not pinned; set only Pin or NoPin")
 	case t.Path != "":
 		_, err = ParseNamePath(string(t.Path))
 	}

@@ -13,13 +13,42 @@ type SyncVersion struct {
 	Created time.Time `json:"created,omitzero"` // when it was uploaded
 }
 
+// SyncOptions are the options that stay with the name of a sync. The peers store them, and the client applies them.
+type SyncOptions struct {
+	Keep   int         `json:"keep"` // versions that stay pinned; 0 means all
+	Hidden bool        `json:"hidden,omitempty"`
+	Ignore []SyncRules `json:"ignore,omitempty"`
+	// Format has the options that affect CIDs, such as chunker, by the names of their flags.
+	Format map[string]string `json:"format,omitempty"`
+	// Pin has the pin options of each version, with the Name and without an expiry.
+	Pin PinOptions `json:"pin"`
+	// Revision is 0 if none were saved. The options are then those that the versions show, or the defaults.
+	Revision uint64 `json:"revision,omitempty"`
+}
+
+// SyncRules are the ignore rules of a file, or one from the command line.
+type SyncRules struct {
+	Text []byte `json:"text"`           // in any encoding, as the names of files are
+	File string `json:"file,omitempty"` // relative to the synced directory
+	// Seen has the paths of the synced directory from the directories in which the rules applied.
+	Seen []string `json:"seen,omitempty"`
+}
+
+// KeepsLess reports whether o keeps fewer versions or copies than before.
+func (o SyncOptions) KeepsLess(before SyncOptions) bool {
+	lower := func(next, old int) bool {
+		return next != old && old != 0 && next != Everywhere && (next < old || old == Everywhere)
+	}
+	return o.Keep > 0 && (o.Keep < before.Keep || before.Keep == 0) ||
+		lower(o.Pin.ReplicationFactorMin, before.Pin.ReplicationFactorMin) || lower(o.Pin.ReplicationFactorMax, before.Pin.ReplicationFactorMax)
+}
+
 // SyncCheck tells a sync what it must know before it reads the files.
 type SyncCheck struct {
 	Scopes      Scopes `json:"scopes"`       // those that the caller may use
 	SameOptions bool   `json:"same_options"` // the newest version already has the pin options of the request
 
-	// Warning names the requested options that the given version would not get, or without a version, those of the
-	// newest one that the request does not repeat.
+	// Warning names the requested options that the given version would not get.
 	Warning string `json:"warning,omitempty"`
 	// Damaged answers SyncPin.Verify: no holder has shown an intact copy.
 	Damaged bool `json:"damaged,omitempty"`

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"iter"
 	"strings"
@@ -16,6 +17,21 @@ import (
 // SyncVersions lists the versions of a name, newest first, and then the parts of its unfinished uploads.
 func (c *Client) SyncVersions(ctx context.Context, name string) ([]api.SyncVersion, error) {
 	return invoke(ctx, c.sender, ops.SyncVersions, name)
+}
+
+// SyncOptions returns the options that stay with a name.
+func (c *Client) SyncOptions(ctx context.Context, name string) (api.SyncOptions, error) {
+	return invoke(ctx, c.sender, ops.SyncOptions, name)
+}
+
+// SaveSyncOptions replaces the options of the name options.Pin.Name, which must have a version. The error has code
+// conflict if they differ from the saved ones, and those do not have options.Revision.
+func (c *Client) SaveSyncOptions(ctx context.Context, options api.SyncOptions) error {
+	body, err := json.Marshal(options)
+	if err != nil {
+		return err
+	}
+	return perform(ctx, c.sender, ops.SaveSyncOptions, ops.SyncOptionsRequest{Name: options.Pin.Name, JSON: body})
 }
 
 // SyncCheck changes nothing. If version is defined, it fails if quota or placement would refuse that version of size bytes.

@@ -7,9 +7,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
-// ignoreRules returns the rules of --ignore-rules-path, followed by those of --ignore.
-func ignoreRules(c *cli.Context) (*ignorerules.Placed, error) {
-	var sources []ignorerules.Source
+// ignoreSources returns the rules of --ignore-rules-path, followed by those of --ignore.
+func ignoreSources(c *cli.Context) (sources []ignorerules.Source, _ error) {
 	for _, file := range c.StringSlice("ignore-rules-path") {
 		text, err := textfile.ReadVerbatim(file)
 		if err != nil {
@@ -19,6 +18,15 @@ func ignoreRules(c *cli.Context) (*ignorerules.Placed, error) {
 	}
 	for _, rule := range c.StringSlice("ignore") {
 		sources = append(sources, ignorerules.Source{Text: rule})
+	}
+	return sources, nil
+}
+
+// ignoreRules parses the ignoreSources.
+func ignoreRules(c *cli.Context) (*ignorerules.Placed, error) {
+	sources, err := ignoreSources(c)
+	if err != nil {
+		return nil, err
 	}
 	rules, err := ignorerules.Place(sources)
 	if err != nil {

@@ -1,14 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 func nameCommand(p *program) *cli.Command {
@@ -22,14 +24,11 @@ func onlyNameFlag() cli.Flag {
 }
 
 func (p *program) printOwnedName(c *cli.Context, name api.OwnedName, err error) error {
-	p.warnOfTTL(name)
 	if c.Bool("quieter") {
 		return printResult(&p.Screen, name, err, func(w io.Writer, n api.OwnedName) { fmt.Fprintln(w, show.Name(n.Name)) })
 	}
 	return printResult(&p.Screen, name, err, show.OwnedName)
 }
-
-func (p *program) warnOfTTL(name api.OwnedName) { p.warn(ops.TTLWarning(name)) }
 
 // labelAnd returns a command's two arguments, of which what describes the second.
 func labelAnd(c *cli.Context, what string) (label, second string, _ error) {
@@ -65,7 +64,7 @@ func nameTargetFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.DurationFlag{Name: "ttl", DefaultText: "as before, at first 1m", Usage: "let resolvers cache the record for `DURATION`"},
 		&cli.DurationFlag{Name: "lifetime", DefaultText: "as before, at first 48h", Usage: "make each record valid for `DURATION`"},
-		&cli.BoolFlag{Name: "no-pin", Usage: "do not pin the target"},
+		&cli.BoolFlag{Name: "no-pin", DefaultText: "as before, at first false", Usage: "do not pin the target; --no-pin=false pins it"},
 		onlyNameFlag(),
 	}
 }
@@ -82,7 +81,30 @@ func parseNameTarget(c *cli.Context, path string) (api.NameTarget, error) {
 			return api.NameTarget{}, usagef("--%s is empty; give it a value or omit it", flag)
 		}
 	}
-	return api.NameTarget{Path: api.Path(path), TTL: c.Duration("ttl"), Lifetime: c.Duration("lifetime"), NoPin: c.Bool("no-pin")}, nil
+	return api.NameTarget{Path: api.Path(path), TTL: c.Duration("ttl"), Lifetime: c.Duration("lifetime"),
+		NoPin: c.Bool("no-pin"), Pin: c.IsSet("no-pin") && !c.Bool("no-pin")}, nil
+}
+
+// clearNameOptions gives the options that are cleared, and have no flag, the values of a new name.
+func clearNameOptions(c *cli.Context, t *api.NameTarget) error {
+	options := []string{"ttl", "lifetime", "no-pin"}
+	reset, err := readReset(c)
+	if reset.All {
+		reset.Clear = append(reset.Clear, options...)
+	}
+	for _, option := range reset.Clear {
+		switch option {
+		case "ttl":
+			t.TTL = cmp.Or(t.TTL, min(api.DefaultNameTTL, cmp.Or(t.Lifetime, api.DefaultNameTTL)))
+		case "lifetime":
+			t.Lifetime = cmp.Or(t.Lifetime, api.DefaultNameLifetime)
+		case "no-pin":
+			t.Pin = !t.NoPin
+		default:
+			return usagef("--clear: a name has no option %q; use %s", option, strings.Join(options, ", "))
+		}
+	}
+	return err
 }
 
 func namePublishCommand(p *program) *cli.Command {
@@ -90,9 +112,10 @@ func namePublishCommand(p *program) *cli.Command {
 		Name:      "publish",
 		Usage:     "Point a name to a CID or path",
 		ArgsUsage: "LABEL PATH",
-		Description: "The root CID of PATH stays pinned while a valid record may point to it. The command does not wait for the content.\n\n" +
+		Description: "The root CID of PATH stays pinned while a valid record may point to it. The command does not wait for the content. " +
+			"The name keeps the options ttl, lifetime and no-pin.\n\n" +
 			"Example:\n  cluster-ctl name publish site CID --ttl 30s",
-		Flags: append(nameTargetFlags(),
+		Flags: append(slices.Concat(nameTargetFlags(), resetFlags()),
 			&cli.StringFlag{Name: "previous", Usage: "fail unless the name points to `PATH` now; none means that it has no target"}),
 		Action: func(c *cli.Context) error {
 			label, path, err := labelAnd(c, "a CID or path")
@@ -101,6 +124,9 @@ func namePublishCommand(p *program) *cli.Command {
 			}
 			req := api.NamePublish{Label: label, Previous: api.Path(p.storedPath(c.Context, c.String("previous")))}
 			if req.NameTarget, err = parseNameTarget(c, p.storedPath(c.Context, path)); err != nil {
+				return err
+			}
+			if err := clearNameOptions(c, &req.NameTarget); err != nil {
 				return err
 			}
 			if err := req.Validate(); err != nil {

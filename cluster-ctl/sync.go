@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/internal/dirsync"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dagbuild"
 	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
@@ -36,12 +37,13 @@ func syncCommand(p *program) *cli.Command {
 		Description: "Pins a directory or file as the newest version of --name, with the CID that 'add -r' gives. It sends only the blocks that " +
 			"the earlier versions lack. Those are unpinned once the new one has enough copies, or earlier if they are unpublished or look broken and the quota needs their room; " +
 			"pins that sync did not make are never changed. " +
-			"Each version has the pin options of its own run. To resume an interrupted run, repeat the command.\n\n" +
+			"The options stay with the name, and a later run changes only those that it gives; --ignore adds a rule. " +
+			"--publish, --force, --allocations and --expire-in apply to one run. To resume an interrupted run, repeat the command.\n\n" +
 			"Examples:\n  cluster-ctl sync ./site --name website\n  cluster-ctl sync ./site --name website --keep 3 --publish www\n" +
 			"  cluster-ctl sync --list --name website",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "name", Aliases: []string{"n"}, Usage: "`NAME` of the versions and of their pins (required)"},
-			&cli.BoolFlag{Name: "list", Usage: "list the versions of --name, newest first; takes no PATH"},
+			&cli.BoolFlag{Name: "list", Usage: "list the versions of --name, newest first, and its options; takes no PATH"},
 		}, syncFlags()),
 		Action: p.sync,
 	})
@@ -50,13 +52,13 @@ func syncCommand(p *program) *cli.Command {
 // syncFlags returns the flags that do not apply to --list.
 func syncFlags() []cli.Flag {
 	return slices.Concat([]cli.Flag{
-		&cli.IntFlag{Name: "keep", Value: 1, Usage: "keep the newest `NUMBER` versions, counting this one (0: all)"},
-		&cli.BoolFlag{Name: "force", Usage: "publish, and unpin older versions, even if they are protected or the source looks empty, unbuilt or partly written"},
+		&cli.IntFlag{Name: "keep", Value: 1, DefaultText: "as before, at first 1", Usage: "keep the newest `NUMBER` versions, counting this one (0: all)"},
+		&cli.BoolFlag{Name: "force", Usage: "publish, and unpin older versions, even if they are protected or the source looks empty, unbuilt, much smaller or partly written"},
 		&cli.StringFlag{Name: "publish", Usage: "point the IPNS name with this `LABEL` to the new version; see 'name create'"},
 		&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; show the CID, the bytes to send, the versions to unpin, and why the run would fail"},
 	}, flagsNamed(addFlags(), "quieter", "hidden", "ignore", "ignore-rules-path", "wait", "wait-timeout"),
 		pinFlags("name", "mode", "max-depth", "r", "max-size", "shard", "shard-size", "erasure"),
-		flagsNamed(dagFlags(), "cid-profile", "layout", "chunker", "raw-leaves", "cid-version", "hash"))
+		flagsNamed(dagFlags(), dirsync.FormatFlags...), resetFlags())
 }
 
 func flagsNamed(flags []cli.Flag, names ...string) []cli.Flag {
@@ -96,6 +98,9 @@ func (p *program) syncOptions(c *cli.Context) (o dirsync.Options, err error) {
 	if err := ops.CheckSyncMetadata(o.Params.Metadata); err != nil {
 		return o, usagef("%v", err)
 	}
+	if _, err := dagbuild.NewFormat(o.Params); err != nil {
+		return o, usagef("cannot sync: %v", err)
+	}
 	return o, nil
 }
 
@@ -107,16 +112,16 @@ func (p *program) sync(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	rules, err := ignoreRules(c)
+	rules, err := p.recallSyncOptions(c, &options)
 	if err != nil {
 		return err
 	}
-	options.Ignore = rules.Ignores
+	options.Ignore, options.Include = rules.Ignores, rules.Includes
 	quiet := c.Bool("quieter")
 	done := p.showSync(&options, quiet)
 	result, err := dirsync.Run(c.Context, p.cluster, options)
 	done()
-	if errors.Is(err, dirsync.ErrEmpty) {
+	if _, refused := errors.AsType[dirsync.RefusedError](err); refused {
 		return usagef("%v", err)
 	}
 	if err != nil && c.Err() != nil && !options.DryRun {
@@ -129,7 +134,6 @@ func (p *program) sync(c *cli.Context) error {
 	}
 	p.warn(result.DotFiles)
 	p.warnOfRules(rules, nil)
-	p.warnOfTTL(result.OwnedName)
 	text := printSync
 	if quiet {
 		text = func(w io.Writer, r dirsync.Result) { fmt.Fprintln(w, r.Cid) }

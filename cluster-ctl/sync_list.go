@@ -29,6 +29,9 @@ func (p *program) listSyncVersions(c *cli.Context) error {
 	if len(versions) < pins && !p.JSON {
 		p.warn("an upload of this name is unfinished; its parts count toward the quota until a sync succeeds or they expire")
 	}
+	if options, err := p.cluster.SyncOptions(c.Context, name); err == nil && !p.JSON && !p.CSV && len(versions) > 0 { // an older peer has none
+		defer p.Notef("options: %s", syncFlagsOf(options))
+	}
 	number := func(v version) string { return show.Number(v.Number) }
 	cid := func(v version) string { return v.Cid.String() }
 	created := func(v version) string { return show.Timestamp(v.Created) }

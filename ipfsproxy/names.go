@@ -25,7 +25,8 @@ func (k *keyring) publish(ctx context.Context, c *call, a *response) error {
 		return err
 	}
 	request := api.NamePublish{Label: key.owned.Name}
-	request.NoPin = !c.flag("pin", key.owned.Pinned && key.owned.Path != "")
+	request.Pin = c.flag("pin", key.owned.Pinned && key.owned.Path != "")
+	request.NoPin = !request.Pin
 	if request.TTL, request.Lifetime, err = c.recordTimes(*key.owned); err != nil {
 		return err
 	}

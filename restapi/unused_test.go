@@ -1,15 +1,11 @@
 package restapi_test
 
 import (
-	"context"
 	"fmt"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
-	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
@@ -38,22 +34,6 @@ func TestParametersThatAnotherOverrides(t *testing.T) {
 		method, target, _ := strings.Cut(request, " ")
 		if got := warningsFor(t, method, server+target, nil, nil); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%s: got the warnings %q, want %q", request, got, want)
-		}
-	}
-}
-
-func TestTTLBeyondTheLifetime(t *testing.T) {
-	for ttl, warned := range map[int64]bool{3600: false, 72 * 3600: true} {
-		name := api.OwnedName{Label: "www", TTLSeconds: ttl, LifetimeSeconds: 3600}
-		publish := ops.PublishOwnedName.Bind(func(context.Context, ops.Managed[api.NamePublish]) (api.OwnedName, error) { return name, nil })
-		adopt := ops.ImportOwnedName.Bind(func(context.Context, ops.Managed[api.NameImport]) (api.OwnedName, error) { return name, nil })
-		handler := restapi.New(nil, nil, restapi.Config{Operations: append(publish.Endpoints(), adopt.Endpoints()...)})
-		for action, body := range map[string]string{"publish": "", "import": "key"} {
-			w := httptest.NewRecorder()
-			handler.ServeHTTP(w, httptest.NewRequest("POST", "/owned-names/www/"+action+"?lifetime=1h&path="+cidA.String(), strings.NewReader(body)))
-			if got := warningsOf(w.Result()); w.Code != 200 || strings.Contains(got, "TTL of www is 3d, but its records are valid for only 1h") != warned {
-				t.Errorf("%s with a TTL of %d s: %d %s, warnings %q", action, ttl, w.Code, w.Body, got)
-			}
 		}
 	}
 }

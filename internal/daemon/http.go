@@ -12,7 +12,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/observing"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/mirror"
-	"github.com/holdfast-ipfs/holdfast/internal/apps/naming"
 	"github.com/holdfast-ipfs/holdfast/internal/content/names"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/reload"
@@ -212,7 +211,7 @@ func (d *Daemon) openHandlers() {
 		d.auth.SetClock(d.cluster.CredentialTime)
 		d.auth.SetDirectory(tokenDirectory{d.state, d.cluster, d.log})
 	}
-	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, OverQuota: d.metrics.OverQuota, Wall: d.now, Unused: naming.IsUnused, IsIndex: mirror.IsIndex, GCOutcomes: d.addGCOutcomes})
+	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, OverQuota: d.metrics.OverQuota, Wall: d.now, Unused: isUnusedRecord, IsIndex: mirror.IsIndex, GCOutcomes: d.addGCOutcomes})
 	adder, reader := measuredAdder{d.adder, d.metrics}, d.contentReader(service)
 	rest := restapi.New(service, adder, restapi.Config{
 		Publications: d.publisher(),

@@ -8,18 +8,20 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/naming"
 	"github.com/holdfast-ipfs/holdfast/internal/content"
 	"github.com/holdfast-ipfs/holdfast/internal/content/versions"
 	"github.com/holdfast-ipfs/holdfast/internal/http/tenancy"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 func (d *Daemon) syncOperations() []operation.Binding {
 	reader := sync.OnceValue(func() *content.Reader { // its sources are opened after the operations
 		return d.contentReader(tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, Wall: d.now}))
 	})
-	service := versions.Service{Cluster: d.cluster, Pinset: d.state, Wall: d.now, Adder: func(options api.PinOptions, pin versions.PinFunc) versions.Adder {
+	service := versions.Service{Cluster: d.cluster, Pinset: d.state, Records: d.records(), Wall: d.now, Adder: func(options api.PinOptions, pin versions.PinFunc) versions.Adder {
 		return measuredAdder{d.newAdder(syncCluster{d.cluster, options, pin}), d.metrics}
 	}}
 	service.Verify = d.reusePeers().Verify
@@ -47,4 +49,9 @@ func (c syncCluster) AllocationIn(ctx context.Context, namespace string, id api.
 		pin.PinOptions = c.options
 	}
 	return pin, err
+}
+
+// isUnusedRecord reports whether a record may go with a namespace that has no pins.
+func isUnusedRecord(stored state.Record) bool {
+	return naming.IsUnused(stored) || versions.IsOptions(stored)
 }

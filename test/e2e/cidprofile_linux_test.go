@@ -33,7 +33,7 @@ func TestCidProfileAndEntities(t *testing.T) {
 	}
 	tree, before := kubo("tree"), d.Alice.Shell(`cluster-ctl sync -Q --name tree --cid-version 1 tree`)
 	expect(tree, `cluster-ctl sync -Q --name tree`+profile+`tree`)
-	expect(before, `cluster-ctl sync -Q --name tree --cid-version 1 tree`)
+	expect(before, `cluster-ctl sync -Q --name tree --clear cid-profile --cid-version 1 tree`)
 	expect(tree, `cluster-ctl add -Q -r`+profile+`tree`)
 	expect("262144", `curl -fsS "$GATEWAY_URL/ipfs/`+tree+`/at?format=raw" | wc -c`)
 

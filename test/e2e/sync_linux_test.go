@@ -60,6 +60,14 @@ func TestSyncThroughBalancer(t *testing.T) {
 	d.Alice.Shell(customerFunctions + `one() { test "$(cluster-ctl pin ls --count)" = 1; }; soon one
 		cluster-ctl get --name site -o copy && diff -r copy ` + dir)
 	d.Bob.Shell(customerFunctions + `says '^` + first.Cid + ` | 1 | .* | newest$' cluster-ctl sync --list --name site`)
+
+	// The options hold for a copy of the directory in another place, without the file of rules.
+	d.Bob.Shell(customerFunctions + `mkdir -p here/w there && cd here && echo 1 >w/index.html && touch w/key.pem w/notes && echo /w/notes >.gitignore
+		cluster-ctl sync w --name www --keep 10 --replication 3 --cid-version 1 --ignore 'w/*.pem' --ignore-rules-path .gitignore
+		cp -r w ../there/copy && cd ../there/copy && echo 2 >index.html && root=$(cluster-ctl sync -Q . --name www)
+		test "$root" = "$(cluster-ctl add -Q -r --cid-version 1 --ignore key.pem --ignore notes --no-pin .)"
+		test "$(cluster-ctl sync --list --name www | wc -l)" = 2
+		says 'Repl. Factor: 3--3' cluster-ctl pin ls "$root"`)
 }
 
 // writeTree writes files of random content, perDirectory in each directory below dir.

@@ -1,6 +1,7 @@
 package dirsync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,26 +20,49 @@ func (r *run) begin(ctx context.Context) error {
 		return err
 	}
 	if len(pins) > 0 && !pins[0].Part {
-		r.result.Previous = pins[0].Cid
+		if r.result.Previous = pins[0].Cid; r.Saved.unknownRules {
+			r.Saved.unknownAt = pins[0].Created
+		}
 	}
+	r.warn(r.Saved.Warning)
 	name, err := r.ownedName(ctx)
 	if err != nil {
 		return err
 	}
-	r.result.Published, r.namePins = name.Name, r.Publish != "" && pinsTarget(name)
-	r.published, r.result.OwnedName = name.Path, name
+	r.result.Published, r.namePins = name.Name, r.Publish != "" && name.PinsTargets()
+	r.published = name.Path
 	if r.namePins && (r.Params.ExpireIn > 0 || !r.Params.ExpireAt.IsZero()) {
 		r.warn(fmt.Sprintf("the name %s keeps what it publishes after the version has expired, until it points elsewhere or is removed", r.Publish))
 	}
 	check, err := fromCurrentPeer(func() (api.SyncCheck, error) { return r.cluster.SyncCheck(ctx, r.pin(), api.Cid{}, 0) })
 	if err == nil {
 		r.newOptions, r.scopes = !check.SameOptions, check.Scopes
-		r.warn(check.Warning)
 		if r.checkScopes(pins, r.result.Previous) != nil { // even if no file has changed
 			err = r.checkScopes(pins, api.Cid{})
 		}
 	}
 	return r.refuse(err)
+}
+
+// admit checks the tree before anything is sent, and returns the pins of the name.
+func (r *run) admit(ctx context.Context) ([]api.SyncVersion, error) {
+	pins, err := r.cluster.SyncVersions(ctx, r.Params.Name)
+	if err == nil {
+		r.doubt, err = r.checkSource(ctx, pins)
+	}
+	if err == nil {
+		err = cmp.Or(r.checkRedirects(), r.checkUnknownRules(ctx))
+	}
+	if err == nil {
+		r.marked, err = r.holdsBack(ctx, pins)
+	}
+	if err == nil && r.marked {
+		r.larger, err = r.findLarger(ctx, pins)
+	}
+	if err == nil && r.refusal == nil {
+		err = r.refuse(r.checkScopes(pins, r.result.Cid))
+	}
+	return pins, err
 }
 
 // refuse returns err, unless a dry run reports it after its result.
@@ -50,7 +74,7 @@ func (r *run) refuse(err error) error {
 }
 
 // fromCurrentPeer repeats a request until it reaches a peer whose release has sync.
-func fromCurrentPeer[T []api.SyncVersion | api.SyncCheck](request func() (T, error)) (T, error) {
+func fromCurrentPeer[T []api.SyncVersion | api.SyncCheck | api.SyncOptions](request func() (T, error)) (T, error) {
 	out, err := request()
 	for i := 1; i < maxFailures && mayBeOlderPeer(err); i++ {
 		out, err = request()
@@ -71,6 +95,7 @@ func (r *run) checkScopes(pins []api.SyncVersion, version api.Cid) error {
 		}
 	}
 	need(len(r.surplus(pins, version)) > 0, api.ScopeUnpin, "to retire older versions (--keep 0 leaves them)")
+	need(r.Saved.keepsLess, api.ScopeUnpin, "to lower the saved --keep or replication")
 	need(r.Publish != "", api.ScopeName, "for --publish")
 	need(r.namePins, api.ScopePin, "for the pin of the published name")
 	if len(missing) == 0 {

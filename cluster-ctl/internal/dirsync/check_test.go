@@ -134,29 +134,26 @@ func testChangedOptions(_ *testing.T, u *user) {
 	p := &u.Params
 	for i, step := range []struct {
 		changed bool
-		dropped string
 		change  func()
 	}{
-		{true, "", func() { p.ReplicationFactorMax = 3 }},
-		{true, "--replication", func() { p.ReplicationFactorMin, p.ReplicationFactorMax = 0, 0 }},
-		{false, "", func() {}},
-		{true, "", func() { p.ReplicationFactorMax = 1 }},
-		{false, "", func() {}},
-		{true, "", func() { p.Metadata = map[string]string{"a": "b"} }},
-		{false, "", func() {}},
-		{true, "", func() { p.ExpireIn = time.Hour }},
-		{true, "", func() { p.ExpireIn = 2 * time.Hour }},
-		{true, "--expire", func() { p.ExpireIn = 0 }},
-		{true, "", func() { p.Protect = true }},
-		{false, "", func() { p.Protect = false }},
-		{false, `meta-a="b"`, func() { p.Metadata = nil; u.write("f", nil) }},
+		{true, func() { p.ReplicationFactorMax = 3 }},
+		{true, func() { p.ReplicationFactorMin, p.ReplicationFactorMax = 0, 0 }},
+		{false, func() {}},
+		{true, func() { p.ReplicationFactorMax = 1 }},
+		{false, func() {}},
+		{true, func() { p.Metadata = map[string]string{"a": "b"} }},
+		{false, func() {}},
+		{true, func() { p.ExpireIn = time.Hour }},
+		{true, func() { p.ExpireIn = 2 * time.Hour }},
+		{true, func() { p.ExpireIn = 0 }},
+		{true, func() { p.Protect = true }},
+		{false, func() { p.Protect = false }},
+		{false, func() { p.Metadata = nil; u.write("f", nil) }},
 	} {
 		step.change()
 		dry, actual := u.wantOutcome(fmt.Sprint("step ", i), "")
 		for _, result := range []Result{dry, actual} {
-			warnings := strings.Join(result.Warnings, "\n")
-			u.expect(result.OptionsChanged == step.changed && strings.Contains(warnings, step.dropped) &&
-				strings.Contains(warnings, "does not repeat") == (step.dropped != ""), fmt.Sprint("step ", i), result)
+			u.expect(result.OptionsChanged == step.changed, fmt.Sprint("step ", i), result)
 		}
 	}
 }

@@ -55,6 +55,7 @@ func TestDeploysFitTheQuota(t *testing.T) {
 		u.writeRandom(indexPage, 10<<10)
 		must(u.try())(t)
 		check(t, u.remove(indexPage))
+		u.Publish = ""
 		for range 12 {
 			u.writeRandom("image", 10<<10)
 			u.wantKept("looks unbuilt")
@@ -63,6 +64,7 @@ func TestDeploysFitTheQuota(t *testing.T) {
 			t.Errorf("the trash is %+v", n.Trash)
 		}
 		u.writeRandom(indexPage, 10)
+		u.Publish = "www"
 		good := must(u.try())(t)
 		u.expect(good.Published != "", "the good build", good)
 	})
@@ -76,7 +78,9 @@ func TestDeploysFitTheQuota(t *testing.T) {
 		build("first")
 		first := must(u.try())(t)
 		build("")
+		u.Publish = ""
 		broken := u.wantKept("looks unbuilt")
+		u.Publish = "www"
 		build("second")
 		second := must(u.try())(t)
 		u.wantVersions(second.Cid, broken.Cid, first.Cid)

@@ -14,8 +14,11 @@ import (
 // ErrSuperseded means that a concurrent run has stored a later version.
 var ErrSuperseded = errors.New("another sync of this name has stored a later version")
 
-// finish publishes the stored version and retires the old ones. A later run does what is left.
+// finish saves the options, publishes the stored version and retires the old ones. A later run does what is left.
 func (r *run) finish(ctx context.Context) error {
+	if err := r.save(ctx); err != nil {
+		return err
+	}
 	name, err := r.ownedName(ctx) // before the versions, so that a later run's publication is never overwritten
 	if err != nil {
 		return err
@@ -34,15 +37,15 @@ func (r *run) finish(ctx context.Context) error {
 			return fmt.Errorf("cannot unpin the parts of the upload: %w", err)
 		}
 	}
-	if target := api.Path("/ipfs/" + r.result.Cid.String()); r.Publish != "" && name.Path != target && !r.doubt.published {
+	if target := api.Path("/ipfs/" + r.result.Cid.String()); r.Publish != "" && name.Path != target {
 		request := api.NamePublish{Label: r.Publish, Previous: cmp.Or(name.Path, api.NoPath),
-			NameTarget: api.NameTarget{Path: target, NoPin: !pinsTarget(name)}}
+			NameTarget: api.NameTarget{Path: target, NoPin: !name.PinsTargets()}}
 		if _, err := r.cluster.PublishOwnedName(ctx, request); err != nil {
 			return fmt.Errorf("cannot publish it: %w", err)
 		}
 	}
 	r.dropHeldBack(ctx, pins)
-	if r.doubt.reason != "" || len(r.surplus(pins, r.result.Cid)) == 0 {
+	if r.doubt != "" || len(r.surplus(pins, r.result.Cid)) == 0 {
 		return nil
 	}
 	old, err := r.cluster.SyncRetire(ctx, api.SyncRetention{Name: r.Params.Name, Keep: r.Keep, Force: r.Force, Newest: r.result.Cid})
@@ -56,7 +59,7 @@ func (r *run) finish(ctx context.Context) error {
 // makeRoom follows a refusal by the quota. It has the versions retired early that the run would retire at its end,
 // except the live one, if the new one then fits. It reports whether any has gone.
 func (r *run) makeRoom(ctx context.Context, pins []api.SyncVersion) (bool, error) {
-	if r.doubt.reason != "" || len(r.surplus(pins, r.result.Cid)) == 0 {
+	if r.doubt != "" || len(r.surplus(pins, r.result.Cid)) == 0 {
 		return false, nil
 	}
 	live, err := r.live(ctx, pins)
@@ -86,19 +89,10 @@ func (r *run) live(ctx context.Context, pins []api.SyncVersion) (api.Cid, error)
 		target, _ := api.ParseCid(root) // undefined for another IPNS name
 		return target, nil
 	}
-	held, err := r.heldBack(ctx, pins)
-	at := slices.IndexFunc(pins, func(v api.SyncVersion) bool {
-		return !v.Part && !v.Retired && !slices.ContainsFunc(held, func(h api.SyncVersion) bool { return h.Cid == v.Cid })
-	})
-	if err != nil || len(held) == 0 || at < 0 {
+	if held, err := r.heldBack(ctx, pins); err != nil || len(held) == 0 {
 		return api.Cid{}, err
 	}
-	return pins[at].Cid, nil
-}
-
-// pinsTarget is false for a name that was last published with --no-pin.
-func pinsTarget(name api.OwnedName) bool {
-	return name.Path == "" || name.Pinned || strings.HasPrefix(string(name.Path), "/ipns/")
+	return r.lastAccepted(ctx, pins)
 }
 
 func isPart(pin api.SyncVersion) bool { return pin.Part }

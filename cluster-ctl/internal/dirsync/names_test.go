@@ -30,12 +30,12 @@ func (u *user) syncAs(name string) api.Cid {
 	return u.sync().Cid
 }
 
-// unpinListed unpins a CID as a client does that has found it under one of its names, and expects all to stay.
+// unpinListed unpins a CID as a client does that has found it under one of its names, and expects a refusal.
 func (u *user) unpinListed(root api.Cid, names ...string) {
 	u.t.Helper()
 	ctx := u.t.Context()
 	for result, err := range u.Bulk(ctx, slices.Values([]api.BulkLine{{Line: 1, Cid: root, Unpin: true, Force: true}}), "") {
-		if check(u.t, err); result.Err != nil || !strings.Contains(result.Warning(), "--name") {
+		if check(u.t, err); result.Err == nil || !strings.Contains(result.Err.Error(), "--name") {
 			u.t.Errorf("the unpin in a list: %s, %v", result.JSON, result.Err)
 		}
 	}
@@ -105,8 +105,8 @@ func testSharedVersion(t *testing.T, u *user) {
 	if dry := must(u.PreviewUnpin(t.Context(), first.String(), client.UnpinOptions{}))(t); !dry.Protected {
 		t.Errorf("the dry run for the CID is %+v", dry)
 	}
-	if warning := must(u.Unpin(t.Context(), first))(t).Warning; !strings.Contains(warning, `"prod" and "stage"`) {
-		t.Errorf("the unpin of the CID warns %q", warning)
+	if _, err := u.Unpin(t.Context(), first); api.CodeOf(err) != api.CodeProtected || !strings.Contains(err.Error(), `"prod" and "stage"`) {
+		t.Errorf("the unpin of the CID gives %v", err)
 	}
 	u.unpinListed(first, "prod", "stage")
 	must(u.UnpinPath(t.Context(), first.String(), client.UnpinOptions{Force: true}))(t)

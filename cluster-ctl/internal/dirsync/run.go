@@ -29,6 +29,8 @@ type Cluster interface {
 	PublishOwnedName(context.Context, api.NamePublish) (api.OwnedName, error)
 	UnpinPath(context.Context, string, client.UnpinOptions) (api.PinResult, error)
 	SyncVersions(context.Context, string) ([]api.SyncVersion, error)
+	SyncOptions(context.Context, string) (api.SyncOptions, error)
+	SaveSyncOptions(context.Context, api.SyncOptions) error
 	SyncCheck(ctx context.Context, pin api.SyncPin, version api.Cid, size uint64) (api.SyncCheck, error)
 	SyncLinks(context.Context, api.Cid, []string) iter.Seq2[api.BlockLinks, error]
 	SyncUpload(context.Context, api.SyncPin, io.Reader) (api.AddedOutput, error)
@@ -45,6 +47,7 @@ type Options struct {
 	Keep      int           // versions, with the new one; 0 keeps all
 	Force     bool          // retire protected versions too, and accept a tree that looks incomplete as a successor
 	Publish   string        // an owned name, or ""
+	Saved     Saved         // what is to stay with the name; see Recall
 	DryRun    bool
 	Verify    bool           // reuse the blocks of a pin only after its holders have hashed them
 	PartBytes uint64         // size of the first parts; 0 means 8 MiB
@@ -53,6 +56,7 @@ type Options struct {
 	Retrying  func(error)    // called when a step first fails and will be repeated; may be nil
 
 	Ignore  func(root, below string, isDir bool) bool // as in filetree.Options
+	Include func(root, below string, isDir bool) bool // as in filetree.Options
 	Settle  time.Duration                             // as in filetree.Options; it also scales the pause between scans
 	Writers *filetree.Writers                         // as in filetree.Options
 }
@@ -79,8 +83,7 @@ type Result struct {
 
 	OptionsChanged bool `json:"options_changed,omitempty"` // Cid equals Previous, but its pin gets other options
 
-	DotFiles  string        `json:"-"` // as in filetree.Report
-	OwnedName api.OwnedName `json:"-"` // that of Options.Publish, before the run
+	DotFiles string `json:"-"` // as in filetree.Report
 }
 
 const (
@@ -91,7 +94,12 @@ const (
 )
 
 // ErrEmpty guards against replacing a version with the output of a failed build, or with an unused mount point.
-var ErrEmpty = errors.New("the directory has no files, so the previous version stays; check the path, --hidden and --ignore, or replace it with --force")
+var ErrEmpty = refusef("the directory has no files, so the previous version stays; check the path, --hidden and --ignore, or replace it with --force")
+
+// RefusedError is the error of a run that has found a fault in its source, and has stored no version.
+type RefusedError struct{ error }
+
+func refusef(format string, args ...any) error { return RefusedError{fmt.Errorf(format, args...)} }
 
 type run struct {
 	Options
@@ -105,10 +113,11 @@ type run struct {
 	namePins   bool       // the published name pins its target
 	refusal    error      // of the token, which a dry run reports after its result
 
-	mostFiles, mostBytes uint64 // of any scan
-	deleted              bool   // a scan ended with filetree.ErrDeleted
-	doubt                doubt
-	marked               bool // the version is stored with managed.SyncHeldBackKey
+	mostFiles, mostBytes uint64    // of any scan
+	deleted              bool      // a scan ended with filetree.ErrDeleted
+	doubt                string    // see checkSource
+	marked               bool      // the version is stored with managed.SyncHeldBackKey
+	larger               []api.Cid // the held-back versions from which the tree has shrunk sharply
 
 	failures     int    // of the current step
 	sent, toSend uint64 // bytes of blocks
@@ -196,16 +205,7 @@ func mayBeOlderPeer(err error) bool {
 
 // store pins the tree as the newest version.
 func (r *run) store(ctx context.Context) error {
-	pins, err := r.cluster.SyncVersions(ctx, r.Params.Name)
-	if err == nil {
-		r.doubt, err = r.checkSource(ctx, pins)
-	}
-	if err == nil {
-		r.marked, err = r.holdsBack(ctx, pins)
-	}
-	if err == nil && r.refusal == nil {
-		err = r.refuse(r.checkScopes(pins, r.result.Cid))
-	}
+	pins, err := r.admit(ctx)
 	if err != nil {
 		return err
 	}
@@ -219,7 +219,7 @@ func (r *run) store(ctx context.Context) error {
 	switch r.hasParts = slices.ContainsFunc(pins, isPart); {
 	case r.DryRun:
 		r.sent = sizeOf(r.tree.missing())
-		if r.doubt.reason == "" {
+		if r.doubt == "" {
 			r.noteRetired(r.surplus(pins, r.result.Cid))
 		}
 		return nil

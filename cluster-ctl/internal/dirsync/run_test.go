@@ -28,6 +28,8 @@ func TestSync(t *testing.T) {
 		"shared-content": testSharedContent, "shared-version": testSharedVersion, "kept-copies": testKeptCopies,
 		"torn": testTorn, "unbuilt": testUnbuilt, "temporary": testTemporaryFiles, "deleted": testDeleted,
 		"growing": testGrowing, "open-file": testOpenFile, "emptied-file": testEmptiedFile,
+		"broken-site": testBrokenSite, "shrunk": testShrunk, "shrunk-with-history": testShrunkWithHistory, "name-options": testOptionsOfTheName,
+		"saved": testSavedOptions, "saved-guarded": testSavedOptionsAreGuarded, "unsaved": testUnsavedOptions,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -261,7 +263,7 @@ func testChangingFile(t *testing.T, u *user) {
 		u.atWrite(1, change)
 		last = u.sync()
 	}
-	u.writeRandom("a", 100)
+	u.writeRandom("a", 24<<10)
 	u.writeRandom("z", 100)
 	u.Progress = func(p Progress) {
 		if p.Sending {

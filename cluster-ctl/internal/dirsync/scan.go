@@ -29,6 +29,7 @@ type scanner struct {
 	read    uint64           // bytes of all files
 	leaf    bool             // the last block has no links
 
+	olderThan time.Time // see tree.older; zero lists no file
 	copySince time.Time
 	copying   bool  // the current file goes into the spool
 	copied    int64 // bytes
@@ -44,7 +45,7 @@ func scan(ctx context.Context, o Options, format *dagbuild.Format, copySince tim
 	if err != nil {
 		return nil, err
 	}
-	s := &scanner{tree: &tree{spool: spool, seed: maphash.MakeSeed()}, copySince: copySince}
+	s := &scanner{tree: &tree{spool: spool, seed: maphash.MakeSeed()}, copySince: copySince, olderThan: o.Saved.unknownAt}
 	s.builder = dagbuild.Builder{Format: format, Put: func(c cid.Cid, data []byte) error {
 		if err := s.put(c, data); err != nil {
 			return err
@@ -52,8 +53,8 @@ func scan(ctx context.Context, o Options, format *dagbuild.Format, copySince tim
 		o.Progress(Progress{Done: s.read, Blocks: spool.count})
 		return context.Cause(ctx)
 	}}
-	if s.tree.Report, err = filetree.Walk(ctx, o.Path, "root", filetree.Options{Hidden: o.Hidden, Ignore: o.Ignore, Settle: o.Settle, Writers: o.Writers}, s); err == nil {
-		s.tree.root, err = s.entries[0].Cid, s.tree.index()
+	if s.tree.Report, err = filetree.Walk(ctx, o.Path, "root", filetree.Options{Hidden: o.Hidden, Ignore: o.Ignore, Include: o.Include, Settle: o.Settle, Writers: o.Writers}, s); err == nil {
+		s.tree.root, s.tree.size, err = s.entries[0].Cid, s.entries[0].Size, s.tree.index()
 	}
 	if err != nil {
 		spool.close()
@@ -76,6 +77,12 @@ func (s *scanner) File(name string, file *os.File) error {
 	if !s.copySince.IsZero() {
 		if info, err := file.Stat(); err == nil && info.ModTime().After(s.copySince) && s.copied+info.Size() <= maxCopiedBytes {
 			s.copying, s.copied = true, s.copied+info.Size()
+		}
+	}
+	if !s.olderThan.IsZero() {
+		below, inDirectory := strings.CutPrefix(name, "root/")
+		if info, err := file.Stat(); err == nil && inDirectory && info.ModTime().Before(s.olderThan) {
+			s.tree.older = append(s.tree.older, below)
 		}
 	}
 	link, err := s.builder.File(file, dagbuild.Stat{})
@@ -108,7 +115,10 @@ func (s *scanner) addEntry(name string, link dagbuild.Link, err error) error {
 	if err != nil {
 		return err
 	}
-	t, name := s.tree, strings.Clone(path.Base(name))
+	t, atTop, name := s.tree, strings.Count(name, "/") == 1, strings.Clone(path.Base(name))
+	if atTop && (name == redirectsFile || strings.HasPrefix(name, ".")) {
+		t.topNames = append(t.topNames, name)
+	}
 	s.entries = append(s.entries, dagbuild.Entry{Name: name, Link: link})
 	t.names = append(t.names, maphash.Comparable(t.seed, nameKind{name, s.leaf}))
 	return nil

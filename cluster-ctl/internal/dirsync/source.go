@@ -18,41 +18,61 @@ const (
 	indexPage = "index.html"
 	// lookupTimeout bounds a look into a live version, whose holders may be lost.
 	lookupTimeout = 10 * time.Second
+	doubtAdvice   = "check the source, --hidden and --ignore, or repeat with --force"
 )
 
-// doubt says why a tree that looks unmounted, unbuilt or partly written must not replace what is live.
-type doubt struct {
-	reason    string // "" if there is no doubt
-	versions  bool   // some would have been retired
-	published bool   // the published name would have left its target
-}
-
-// checkSource compares the tree with the target of the published name, and with the versions that it follows or
-// would retire. The previous version alone does not suffice, because an earlier run may have doubted that too.
-func (r *run) checkSource(ctx context.Context, pins []api.SyncVersion) (d doubt, err error) {
+// checkSource returns why a tree that looks unmounted, unbuilt, shrunken or partly written must not replace what is
+// live, or "". It compares the tree with the target of the published name, the previous version, the last one that
+// was accepted, and those that it would retire. A run that is to publish such a tree fails.
+func (r *run) checkSource(ctx context.Context, pins []api.SyncVersion) (doubt string, _ error) {
 	if r.Force {
-		return d, nil
+		return "", nil
 	}
 	if r.tree.files == 0 && r.result.Previous.Defined() && r.result.Previous != r.result.Cid {
-		return d, ErrEmpty
+		return "", ErrEmpty
 	}
-	retiring := slices.DeleteFunc(r.surplus(pins, r.result.Cid), func(v api.SyncVersion) bool { return !v.Retired })
-	replaced := []string{strings.TrimSuffix(string(r.published), "/")}
-	if r.result.Previous.Defined() {
-		replaced = append(replaced, "/ipfs/"+r.result.Previous.String())
+	accepted, err := r.lastAccepted(ctx, pins)
+	if err != nil {
+		return "", err
 	}
-	for _, v := range retiring {
-		replaced = append(replaced, "/ipfs/"+v.Cid.String())
+	target := strings.TrimSuffix(string(r.published), "/")
+	if r.Publish != "" {
+		target = cmp.Or(target, pathOf(accepted))
 	}
-	for i, live := range slices.Compact(replaced) {
-		if live == "" || live == "/ipfs/"+r.result.Cid.String() {
+	replaced := []string{target, pathOf(r.result.Previous), pathOf(accepted)}
+	for _, v := range r.surplus(pins, r.result.Cid) {
+		if v.Retired {
+			replaced = append(replaced, pathOf(v.Cid))
+		}
+	}
+	// Older versions may be larger than the accepted one, unless that was in doubt without getting the mark.
+	allSizes := accepted == r.result.Cid || !hasRoomForMark(r.Params.Metadata)
+	seen := map[string]bool{"": true, pathOf(r.result.Cid): true}
+	for _, live := range replaced {
+		if seen[live] {
 			continue
 		}
-		if reason, err := r.compareSource(ctx, live); reason != "" || err != nil {
-			return doubt{reason: reason, versions: len(retiring) > 0, published: i == 0}, err
+		seen[live] = true
+		doubt, err := r.compareSource(ctx, live)
+		if doubt == "" && err == nil && (live == target || r.Keep > 0 && (live == pathOf(accepted) || allSizes)) {
+			doubt, err = r.shrunk(ctx, live)
+		}
+		if doubt != "" && err == nil && live == target {
+			err = refusef("%s, so nothing was stored or published; %s", doubt, doubtAdvice)
+		}
+		if doubt != "" || err != nil {
+			return doubt, err
 		}
 	}
-	return d, nil
+	return "", nil
+}
+
+// pathOf returns "" for an undefined CID.
+func pathOf(c api.Cid) string {
+	if !c.Defined() {
+		return ""
+	}
+	return "/ipfs/" + c.String()
 }
 
 // compareSource returns why the tree must not replace the content at a path, or "".
@@ -104,19 +124,11 @@ func (r *run) passing(err error) error {
 
 // reportDoubt says what the run leaves undone.
 func (r *run) reportDoubt() {
-	var kept []string
-	if r.doubt.published {
-		r.result.Published = ""
-		kept = append(kept, fmt.Sprintf("this version is not published as %s", r.Publish))
+	if r.doubt != "" && r.Keep > 0 {
+		r.warn(r.doubt + ", so no earlier version is retired; " + doubtAdvice)
+	} else {
+		r.warn(r.doubt)
 	}
-	if r.doubt.versions {
-		kept = append(kept, "no earlier version is retired")
-	}
-	warning := ""
-	if len(kept) > 0 {
-		warning = fmt.Sprintf("%s, so %s; check the source, --hidden and --ignore, or repeat with --force", r.doubt.reason, strings.Join(kept, ", and "))
-	}
-	r.warn(cmp.Or(warning, r.doubt.reason))
 }
 
 // lookUp returns the zero entry if there is none at the path.

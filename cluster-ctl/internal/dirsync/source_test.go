@@ -18,17 +18,10 @@ import (
 
 func (u *user) remove(name string) error { return os.RemoveAll(filepath.Join(u.Path, name)) }
 
-// wantKept checks that a run stores its version with a warning, and neither retires nor unpublishes one.
+// wantKept checks that a run without Publish stores its version with a warning, and retires no good one.
 func (u *user) wantKept(warning string) Result {
 	u.t.Helper()
-	target := func() api.Path {
-		if u.Publish == "" {
-			return ""
-		}
-		return must(u.OwnedName(u.t.Context(), u.Publish))(u.t).Path
-	}
 	live := slices.DeleteFunc(must(u.SyncVersions(u.t.Context(), u.Params.Name))(u.t), func(v api.SyncVersion) bool { return v.Retired })
-	published := target()
 	got := must(u.try())(u.t)
 	after := must(u.SyncVersions(u.t.Context(), u.Params.Name))(u.t)
 	for _, old := range live {
@@ -43,7 +36,7 @@ func (u *user) wantKept(warning string) Result {
 	held := slices.DeleteFunc(slices.Clone(after), func(v api.SyncVersion) bool { return !u.heldBack[v.Cid] || v.Retired })
 	u.expect(u.Keep == 0 || len(held) <= u.Keep, warning+": bounded", got)
 	u.expect(u.DryRun || after[0].Cid == got.Cid, warning+": stored", got)
-	u.expect(len(got.Retired) == 0 && got.Published == "" && target() == published, warning+": replaced", got)
+	u.expect(len(got.Retired) == 0, warning+": replaced", got)
 	u.expect(strings.Contains(fmt.Sprint(got.Warnings), warning) && strings.Contains(fmt.Sprint(got.Warnings), "--force"), warning, got)
 	return got
 }
@@ -59,10 +52,12 @@ func testGrowing(t *testing.T, u *user) {
 	}
 	first := must(u.try())(t)
 	u.expect(first.Published != "" && strings.Contains(fmt.Sprint(first.Warnings), `log" grew`), "nothing to replace", first)
+	u.wantUnpublished("still being written")
+	u.Publish = ""
 	got := u.wantKept(`log" grew`)
 	size := must(u.Stat(t.Context(), "/ipfs/"+got.Cid.String()+"/log"))(t).Size
 	u.expect(size == uint64(len(log)), "the size", got)
-	u.Force = true
+	u.Force, u.Publish = true, "www"
 	got = must(u.try())(t)
 	u.expect(got.Published != "" && strings.Contains(fmt.Sprint(got.Warnings), `log" grew`), "forced", got)
 	u.wantVersions(got.Cid)
@@ -105,19 +100,18 @@ func testUnbuilt(t *testing.T, u *user) {
 	u.writeRandom(indexPage, 10)
 	must(u.PublishOwnedName(t.Context(), api.NamePublish{Label: "www", NameTarget: api.NameTarget{Path: api.Path("/ipfs/" + u.add(false).String())}}))(t)
 	check(t, u.remove(indexPage))
-	u.wantKept("no files")
+	u.wantUnpublished("no files")
 	u.writeRandom("assets/a", 10)
-	u.wantKept("looks unbuilt")
+	u.wantUnpublished("looks unbuilt")
 	u.write(indexPage, nil)
-	u.wantKept("looks unbuilt")
+	u.wantUnpublished("looks unbuilt")
 	check(t, errors.Join(u.remove(indexPage), os.Symlink("assets/a", filepath.Join(u.Path, indexPage))))
-	u.wantKept("looks unbuilt")
+	u.wantUnpublished("looks unbuilt")
 	u.Force = true
 	u.sync()
-	clear(u.heldBack)
 	u.writeRandom(".gitignore", 10)
 	u.Force, u.Ignore = false, func(_, below string, _ bool) bool { return below == "assets/a" }
-	u.wantKept("only empty files")
+	u.wantUnpublished("only empty files")
 	for _, u.Force = range []bool{true, false} { // dot files may follow dot files
 		u.writeRandom(".gitignore", 10)
 		u.wantVersions(must(u.try())(t).Cid)
@@ -179,5 +173,7 @@ func testOpenFile(t *testing.T, u *user) {
 		u.wantVersions(got.Cid)
 	}
 	must(log.WriteString(", and half a li"))(t)
+	u.wantUnpublished("still being written")
+	u.Publish = ""
 	u.wantKept("open for writing")
 }

@@ -20,10 +20,14 @@ type tree struct {
 	blocks []block // distinct, and sorted by key
 	files  uint64  // with symbolic links
 	bytes  uint64  // of the blocks
+	size   uint64  // like bytes, but a block counts for each link to it
 
 	filetree.Report
 	hasContent bool // a file that is neither empty nor hidden
 	hasIndex   bool // an indexPage that is not empty
+
+	topNames []string // the entries of the root that are dot files or the redirectsFile
+	older    []string // the files that were last written before Saved.unknownAt, as paths below the root
 
 	seed        maphash.Seed
 	names       []uint64 // the sorted hashes of each entry's nameKind
@@ -88,6 +92,12 @@ func (t *tree) hasName(name nameKind) bool {
 	_, found := slices.BinarySearch(t.names, maphash.Comparable(t.seed, name))
 	return found
 }
+
+func (t *tree) hasAnywhere(name string) bool {
+	return t.hasName(nameKind{name, true}) || t.hasName(nameKind{name, false})
+}
+
+func (t *tree) hasTop(name string) bool { return slices.Contains(t.topNames, name) }
 
 // markPresent records that the cluster has the DAG at c, and reports whether that is a part of the tree.
 func (t *tree) markPresent(c cid.Cid) (bool, error) {

@@ -20,6 +20,36 @@ const gitFile = ".gitignore"
 type Source struct {
 	Text string
 	File string // "" for the command line
+	// Seen is what PathsTo returned for an earlier run. The rules also match as they did then, wherever the added
+	// directory is now.
+	Seen []string
+}
+
+// dirs returns the absolute directories from which the rules apply outside a work tree.
+func (s Source) dirs() []string {
+	if s.File == "" {
+		return []string{absolute("."), absolute("/")}
+	}
+	return []string{filepath.Dir(absolute(s.File))}
+}
+
+// PathsTo returns the paths by which the rules reach the added directory root from the directories above it.
+func (s Source) PathsTo(root string) (paths []string) {
+	placed := placedSource{isGitFile: filepath.Base(s.File) == gitFile, dirs: s.dirs()}
+	if root = absolute(root); s.File != "" {
+		placed.file = absolute(s.File)
+	} else if rule := strings.TrimPrefix(s.Text, "!"); !strings.Contains(strings.TrimSuffix(rule, "/"), "/") {
+		return nil // it matches a name anywhere
+	} else if !strings.HasPrefix(rule, "/") {
+		placed.dirs = placed.dirs[:1] // not an absolute path
+	}
+	for _, dir := range placed.inWorkTree(workTree(root)).dirs {
+		if below, err := filepath.Rel(dir, root); err == nil && filepath.IsLocal(below) && below != "." {
+			paths = append(paths, filepath.ToSlash(below))
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
 }
 
 // Placed are Rules that know where they were written. Kubo and release 0.5 apply all rules from the top of the added
@@ -43,6 +73,8 @@ type placedSource struct {
 	found     bool     // a .gitignore that no Source names
 	dirs      []string // absolute; the rules apply from each, and unless isGitFile from the added directory
 	lines     []string
+	seen      []string // see Source.Seen
+	root      string   // the absolute directory that seen leads to
 }
 
 // reading is the sources as they apply to one added directory.
@@ -91,12 +123,10 @@ func place(sources []Source) (*Placed, error) {
 	p, lines := &Placed{Rules: rules, byRoot: map[string]reading{}}, rules.lines
 	for _, source := range sources {
 		count := strings.Count(source.Text, "\n") + 1
-		placed := placedSource{isGitFile: filepath.Base(source.File) == gitFile, lines: lines[:count]}
+		placed := placedSource{isGitFile: filepath.Base(source.File) == gitFile, lines: lines[:count], dirs: source.dirs(), seen: source.Seen}
 		if lines = lines[count:]; source.File != "" {
 			placed.file = absolute(source.File)
-			p.files, placed.dirs = append(p.files, placed.file), []string{filepath.Dir(placed.file)}
-		} else {
-			placed.dirs = []string{absolute("."), absolute("/")}
+			p.files = append(p.files, placed.file)
 		}
 		p.readsGitFiles = p.readsGitFiles || placed.isGitFile
 		p.sources = append(p.sources, placed)
@@ -166,15 +196,21 @@ func (s placedSource) compile() layer {
 	return l
 }
 
-// match returns the number of the last line that matches an entry from one of dirs, or 0.
+// match returns the number of the last line that matches an entry from one of dirs or by a seen path, or 0.
 func (l layer) match(dirs []string, entry string, isDir bool) (line int) {
-	for _, dir := range dirs {
+	from := func(dir, prefix string) {
 		if below, err := filepath.Rel(dir, entry); err == nil && filepath.IsLocal(below) && below != "." {
-			if below = filepath.ToSlash(below); isDir {
+			if below = path.Join(prefix, filepath.ToSlash(below)); isDir {
 				below += "/"
 			}
 			line = max(line, l.matcher.MatchDetail(below).Line)
 		}
+	}
+	for _, dir := range dirs {
+		from(dir, "")
+	}
+	for _, prefix := range l.seen {
+		from(l.root, prefix)
 	}
 	return line
 }
@@ -200,6 +236,7 @@ func (p *Placed) literalReading(root string) reading {
 	r := reading{root: absolute(root), inside: map[string]reading{}}
 	top := workTree(r.root)
 	for _, source := range p.sources {
+		source.root = r.root
 		r.layers = append(r.layers, source.inWorkTree(top).compile())
 	}
 	for dir := r.root; p.readsGitFiles && (dir == r.root || p.isBelowGitFile(dir)); dir = filepath.Dir(dir) {
@@ -239,7 +276,7 @@ func (l layer) withoutCovering(dir string) layer {
 	kept := l.placedSource
 	kept.lines = slices.DeleteFunc(slices.Clone(l.lines), func(line string) bool {
 		above := slices.DeleteFunc(slices.Clone(l.dirs), func(from string) bool { return from == dir && !l.found })
-		one := placedSource{isGitFile: l.isGitFile, lines: []string{line}}
+		one := placedSource{isGitFile: l.isGitFile, lines: []string{line}, seen: l.seen, root: l.root}
 		return one.compile().match(above, filepath.Join(dir, anyName), false) > 0
 	})
 	return kept.compile()

@@ -33,7 +33,9 @@ type content struct {
 	expires  int64
 }
 
-func (r *record) content() content { return content{r.Path, r.Sequence, r.TTL, r.Expires.UnixNano()} }
+func (r *record) content() content {
+	return content{r.Path, r.Sequence, r.signedTTL(), r.Expires.UnixNano()}
+}
 
 type signedRecord struct {
 	content content
@@ -122,7 +124,7 @@ func (d *Directory) LastComplete(name string) (api.Path, time.Duration, error) {
 	if err == nil && e.Value.Complete == "" {
 		err = api.ErrNotFound
 	}
-	return e.Value.Complete, e.Value.TTL, err
+	return e.Value.Complete, e.Value.signedTTL(), err
 }
 
 // SignedRecord returns the current IPNS record of a name. It has expired if no leader has renewed it. This is the
@@ -143,7 +145,7 @@ func (d *Directory) SignedRecord(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := ipnsrecord.Sign(key, r.Path, r.Sequence, r.Expires, r.TTL)
+	data, err := ipnsrecord.Sign(key, r.Path, r.Sequence, r.Expires, r.signedTTL())
 	if err != nil {
 		return nil, err
 	}

@@ -138,8 +138,11 @@ func (l *Leader) importKey(ctx context.Context, managed ops.Managed[api.NameImpo
 	r := l.newRecord(req.Label, cmp.Or(managed.Manager, waiting))
 	r.Imported = true
 	r.Sequence, r.TTL, r.Lifetime = max(req.MinSequence, found.sequence), cmp.Or(req.TTL, found.ttl, r.TTL), cmp.Or(req.Lifetime, r.Lifetime)
+	if req.TTL == 0 {
+		r.TTL = r.signedTTL() // the record that was found may have had a longer lifetime
+	}
 	trial := r
-	if err := cmp.Or(l.admit(ctx, name, &first), trial.advance(0, l.now())); err != nil {
+	if err := cmp.Or(l.admit(ctx, name, &first), r.checkTimes(req.NameTarget), trial.advance(0, l.now())); err != nil {
 		return api.OwnedName{}, err
 	}
 	e, err := l.changeLabels(ctx, func() (entry, error) { return l.addImported(ctx, name, key, r, first, found) })

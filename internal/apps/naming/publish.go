@@ -24,6 +24,9 @@ func (l *Leader) publish(ctx context.Context, req ops.Managed[api.NamePublish]) 
 		return api.OwnedName{}, err
 	}
 	e, err := l.find(ctx, req.Request.Label)
+	if target := &req.Request.NameTarget; !target.Pin && !view(e).PinsTargets() {
+		target.NoPin = true
+	}
 	if err = cmp.Or(err, checkManager(e, req.Manager), l.admit(ctx, e.Name, &req.Request)); err != nil {
 		return api.OwnedName{}, err
 	}

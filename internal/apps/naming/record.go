@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 )
@@ -109,6 +110,9 @@ func (r *record) publish(req api.NamePublish, now time.Time) error {
 	if current := cmp.Or(r.Path, api.NoPath); req.Previous != "" && req.Previous != current {
 		return api.Errorf(api.CodeConflict, "the target of %s is %s, not %s; read the name again", r.Label, current, req.Previous)
 	}
+	if err := r.checkTimes(req.NameTarget); err != nil {
+		return err
+	}
 	if r.Standby && req.Sequence == 0 {
 		r.passOriginal(now)
 	}
@@ -128,6 +132,19 @@ func (r *record) publish(req api.NamePublish, now time.Time) error {
 	r.Pending = append(r.Pending, r.Path)
 	return nil
 }
+
+// checkTimes refuses a request that makes a chosen TTL exceed the lifetime.
+func (r *record) checkTimes(t api.NameTarget) error {
+	ttl, lifetime := cmp.Or(t.TTL, r.TTL), cmp.Or(t.Lifetime, r.Lifetime)
+	if ttl <= lifetime || t.TTL == 0 && (t.Lifetime == 0 || ttl == api.DefaultNameTTL) {
+		return nil
+	}
+	return api.Errorf(api.CodeInvalid, "the TTL of %s would be %s, but its records would be valid for only %s; give a shorter ttl or a longer lifetime",
+		r.Label, syntax.DurationText(ttl), syntax.DurationText(lifetime))
+}
+
+// signedTTL keeps resolvers from caching a record for longer than it is valid.
+func (r *record) signedTTL() time.Duration { return min(r.TTL, r.Lifetime) }
 
 func pins(t api.NameTarget) bool { return !t.NoPin && rootOf(t.Path).Defined() }
 
@@ -169,7 +186,7 @@ func view(e entry) api.OwnedName {
 	return api.OwnedName{
 		Namespace: e.Namespace, Label: r.Label, Name: e.Name, Created: r.Created, Manager: r.Manager,
 		Path: r.Path, Complete: r.Complete, Pinned: r.Pinned, Sequence: r.Sequence,
-		TTLSeconds: int64(r.TTL / time.Second), LifetimeSeconds: int64(r.Lifetime / time.Second),
+		TTLSeconds: int64(r.signedTTL() / time.Second), LifetimeSeconds: int64(r.Lifetime / time.Second),
 		Updated: r.Updated, Expires: r.Expires, LastError: r.LastError,
 	}
 }

@@ -51,3 +51,22 @@ func TestCompleteTargetAndSequenceNeverGoBack(t *testing.T) {
 		}
 	}
 }
+
+func TestTTLNeverExceedsTheLifetime(t *testing.T) {
+	const long = 72 * time.Hour
+	for _, c := range []struct{ storedTTL, storedLifetime, ttl, lifetime, want time.Duration }{
+		{time.Minute, long, long, time.Hour, 0},
+		{time.Minute, time.Hour, long, 0, 0},
+		{long, long, 0, time.Hour, 0},
+		{time.Minute, time.Hour, long, long, long},
+		{time.Minute, long, 0, 10 * time.Second, 10 * time.Second}, // the default TTL
+		{long, time.Hour, 0, 0, time.Hour},                         // as an earlier release stored it
+	} {
+		r, req := record{Name: managed.Name{TTL: c.storedTTL, Lifetime: c.storedLifetime}}, longTarget(0)
+		req.TTL, req.Lifetime = c.ttl, c.lifetime
+		err := r.publish(req, time.Unix(1e9, 0))
+		if c.want == 0 && api.CodeOf(err) != api.CodeInvalid || c.want != 0 && (err != nil || r.content().ttl != c.want) {
+			t.Errorf("%+v: the record has the TTL %s, and the error is %v", c, r.content().ttl, err)
+		}
+	}
+}

@@ -3,7 +3,6 @@ package versions
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"slices"
 
@@ -30,9 +29,6 @@ func (s Service) check(ctx context.Context, req ops.SyncRequest) (out api.SyncCh
 	}
 	out.SameOptions = len(versions) > 0 && s.optionsAfter(versions[0], req.SyncPin).Same(versions[0].Options)
 	if !req.Cid.Defined() {
-		if len(versions) > 0 {
-			out.Warning = s.unrepeatedWarning(versions[0], req.SyncPin)
-		}
 		return out, nil
 	}
 	if err := s.checkChange(ctx, versions, req.Cid, req.SyncPin); err != nil {
@@ -76,7 +72,7 @@ func (s Service) checkChange(ctx context.Context, versions []api.Claim, c api.Ci
 		return api.Errorf(api.CodeProtected, "the version %s is protected, so it cannot get an earlier expiry; omit the expiry", c)
 	case (earlier || fewer) && !reduction.Permitted(caller.Of(ctx), false, false):
 		return api.Errorf(api.CodeForbidden, "%s is already a version of %q, and fewer copies or an earlier expiry need the scope unpin; "+
-			"repeat its options, or use another name", c, have.Name)
+			"omit those options, or use another name", c, have.Name)
 	}
 	return nil
 }
@@ -89,16 +85,6 @@ func copiesWarning(by api.Caller, version api.Claim, want *api.PinOptions) strin
 		return ""
 	}
 	return reduction.Warning(by, version.ID, &version.Options)
-}
-
-// unrepeatedWarning names the options of the newest version that pin does not repeat.
-func (s Service) unrepeatedWarning(newest api.Claim, pin api.SyncPin) string {
-	asked := s.asNewest(api.PinRequest{Cid: newest.ID.Cid}, pin, []api.Claim{newest}).Options
-	values, flags := reduction.Unrepeated(asked, newest.Options, s.optionsAfter(newest, pin))
-	if flags == "" {
-		return ""
-	}
-	return fmt.Sprintf("this run does not repeat options of the previous version: %s; to keep them, give them in every run (%s)", values, flags)
 }
 
 // optionsAfter returns the options that a version gets if it is pinned again. It assumes that the cluster's defaults have not changed.

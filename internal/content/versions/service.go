@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
@@ -54,6 +55,7 @@ type PinFunc func(context.Context, api.PinRequest) (api.PinResult, error)
 type Service struct {
 	Cluster Cluster
 	Pinset  Pinset
+	Records records.Table
 	Adder   func(api.PinOptions, PinFunc) Adder                         // returns one that places by these options alone, and pins through that function
 	Verify  func(context.Context, reuse.Existing) (intact int, _ error) // see reuse.Peers.Verify
 	Wall    func() time.Time
@@ -63,6 +65,8 @@ type Service struct {
 func (s Service) Bindings() []operation.Binding {
 	return []operation.Binding{
 		ops.SyncVersions.Bind(s.list),
+		ops.SyncOptions.Bind(s.options),
+		ops.SaveSyncOptions.Bind(operation.NoResponse(s.saveOptions)),
 		ops.SyncCheck.Bind(s.check),
 		ops.SyncUpload.Bind(s.upload),
 		ops.SyncPromote.Bind(operation.NoResponse(s.promote)),

@@ -37,7 +37,7 @@ var (
 			"GET /content/tar/ipfs/{path...}, GET /content/tar/ipns/{path...}, " +
 			"GET /content/car/ipfs/{path...}, GET /content/car/ipns/{path...}, " +
 			"GET /follows, GET /follows/ipns/{follow}, GET /owned-names, GET /owned-names/{label}, " +
-			"GET /pins/{cid}/explain, GET /pins/{cid}/proof, GET /publications, GET /uploads, GET /sync/versions, POST /sync/links/{cid}, " +
+			"GET /pins/{cid}/explain, GET /pins/{cid}/proof, GET /publications, GET /uploads, GET /sync/versions, GET /sync/options, POST /sync/links/{cid}, " +
 			"GET /audit, GET /namespaces, GET /namespaces/{name}, GET /namespaces/{name}/usage, GET /usage/namespaces",
 		"pin": "POST /pins/{cid}, POST /pins/ipfs/{path...}, POST /pins/ipns/{path...}, POST /pins/ipld/{path...}, " +
 			"POST /trash/restore, POST /orbitdb/{manifest}, POST /follows/ipns/{follow}, POST /follows/ipns/{follow}/check, " +
@@ -48,7 +48,7 @@ var (
 		"purge":     "DELETE /trash",
 		"pin|unpin": "POST /pins",
 		"add": "POST /add, POST /upload-urls, OPTIONS /uploads, POST /uploads, HEAD /uploads/{id}, PATCH /uploads/{id}, " +
-			"DELETE /uploads/{id}, GET /sync/check, POST /sync/versions, POST /sync/versions/{cid}, DELETE /sync/parts",
+			"DELETE /uploads/{id}, GET /sync/check, POST /sync/options, POST /sync/versions, POST /sync/versions/{cid}, DELETE /sync/parts",
 		"metrics": "GET /metrics, GET /health/alerts, GET /health/bandwidth, GET /monitor/metrics, GET /monitor/metrics/{name}, " +
 			"GET /health/check, GET /overview",
 		"node": "GET /names/{key}, POST /names/{key}",

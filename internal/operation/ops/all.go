@@ -23,7 +23,7 @@ var All = []operation.Declaration{
 	ChangeRecord,
 	Settings, ChangeSettings,
 	Convert, LeaseShards, PlaceShard, PinShard, PinStripe, ReportBuild,
-	SyncVersions, SyncCheck, SyncLinks, SyncUpload, SyncPromote, SyncRetire, SyncDropParts,
+	SyncVersions, SyncOptions, SaveSyncOptions, SyncCheck, SyncLinks, SyncUpload, SyncPromote, SyncRetire, SyncDropParts,
 	BackupPinset, BackupSecrets, BackupBlocks,
 	RestoreTenants, RestoreCheck, RestoreBlocks, RestoreRecords, RestoreContent, RestoreSecrets, PlaceRestored,
 	Deny, DenyRules, RemoveDenyRule, Claimants, RemoveClaims,

@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
@@ -9,7 +8,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/param"
-	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 var (
@@ -31,16 +29,34 @@ var (
 		param.Query("path", param.String[api.Path](), func(r *api.NameTarget) *api.Path { return &r.Path },
 			"the target: a CID, or an `/ipfs/` or `/ipns/` path"),
 		param.Query("ttl", wholeSeconds, func(r *api.NameTarget) *time.Duration { return &r.TTL },
-			"how long resolvers may cache the record; default: as before, at first `1m`"),
+			"how long resolvers may cache the record, at most the lifetime; default: as before, at first `1m`"),
 		param.Query("lifetime", wholeSeconds, func(r *api.NameTarget) *time.Duration { return &r.Lifetime },
 			"how long each record is valid; default: as before, at first `48h`; below `5m` needs the scope `admin`"),
-		param.Query("pin", param.Not, func(r *api.NameTarget) *bool { return &r.NoPin },
-			"pin the root CID of the target, which needs the scope `pin`; default: true"),
+		pinParam(),
 	}
 
 	sampleName = api.OwnedName{Namespace: api.DefaultNamespace, Label: "site", Created: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC),
 		Name: "/ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8", TTLSeconds: 60, LifetimeSeconds: 172800}
 )
+
+// pinParam sets NameTarget.Pin or NameTarget.NoPin.
+func pinParam() param.Param[api.NameTarget] {
+	pin := param.Query("pin", param.Optional(param.Bool), param.Whole,
+		"pin the root CID of the target, which needs the scope `pin`; default: as before, at first true")
+	return param.Param[api.NameTarget]{Docs: pin.Docs,
+		Read: func(t *api.NameTarget, from param.Source) error {
+			var given *bool
+			err := pin.Read(&given, from)
+			t.Pin, t.NoPin = given != nil && *given, given != nil && !*given
+			return err
+		},
+		Write: func(t *api.NameTarget, to param.Target) error {
+			if !t.Pin && !t.NoPin {
+				return nil
+			}
+			return pin.Write(new(new(!t.NoPin)), to)
+		}}
+}
 
 // Managed is a request about an owned name. Only features of the peer set Manager, which must equal the name's.
 type Managed[T any] struct {
@@ -83,7 +99,7 @@ var ImportOwnedName = operation.Op[Managed[api.NameImport], api.OwnedName]{
 	Summary: "Creates an IPNS name from a private key. Without `path`, it keeps the target of the newest record that the cluster finds. " +
 		"If the label has this key and a target already, nothing changes.",
 	Validate: func(r Managed[api.NameImport]) error { return r.Request.Validate() },
-	Errors:   route.WithCodes(nameTargetErrors, api.CodeTooLarge), Sample: sampleName, Warning: ttlWarning[api.NameImport],
+	Errors:   route.WithCodes(nameTargetErrors, api.CodeTooLarge), Sample: sampleName,
 	Body: &operation.Body[Managed[api.NameImport]]{Limit: api.MaxNameKeyBytes,
 		Description: "The key, in either format of `ipfs key export`.", Example: "--data-binary @site.key",
 		Field: func(r *Managed[api.NameImport]) *[]byte { return (*[]byte)(&r.Request.Key) }},
@@ -102,7 +118,7 @@ var PublishOwnedName = operation.Op[Managed[api.NamePublish], api.OwnedName]{
 	Summary: "Points an owned name to `path`, which stays pinned while a valid record may point to it. " +
 		"The response does not wait for the content, and waits at most 2 seconds for the DHT.",
 	Validate: func(r Managed[api.NamePublish]) error { return r.Request.Validate() },
-	Errors:   nameTargetErrors, Example: "path=/ipns/example.org", Sample: publishedSample(), Warning: ttlWarning[api.NamePublish],
+	Errors:   nameTargetErrors, Example: "path=/ipns/example.org", Sample: publishedSample(),
 	Params: unmanaged(
 		param.Path("label", labelOrName, func(r *api.NamePublish) *string { return &r.Label }),
 		param.Within(func(r *api.NamePublish) *api.NameTarget { return &r.NameTarget }, nameTarget...),
@@ -111,21 +127,6 @@ var PublishOwnedName = operation.Op[Managed[api.NamePublish], api.OwnedName]{
 		param.Query("sequence", nameSequence, func(r *api.NamePublish) *uint64 { return &r.Sequence },
 			"the record's sequence, above all earlier ones; default: from the clock"),
 	),
-}
-
-func ttlWarning[T api.NameImport | api.NamePublish](_ Managed[T], name api.OwnedName) string {
-	return TTLWarning(name)
-}
-
-// TTLWarning returns a warning if a name's TTL exceeds its lifetime, or "". It looks at the stored name, because a
-// request may set one of the two and keep the other.
-func TTLWarning(name api.OwnedName) string {
-	if name.TTLSeconds <= name.LifetimeSeconds {
-		return ""
-	}
-	text := func(seconds int64) string { return syntax.DurationText(time.Duration(seconds) * time.Second) }
-	return fmt.Sprintf("the TTL of %s is %s, but its records are valid for only %s, so a cached one can expire; "+
-		"publish it with a shorter ttl or a longer lifetime", name.Label, text(name.TTLSeconds), text(name.LifetimeSeconds))
 }
 
 func publishedSample() api.OwnedName {

@@ -1,6 +1,8 @@
 package ops
 
 import (
+	"cmp"
+	"encoding/json"
 	"io"
 	"strings"
 	"time"
@@ -31,6 +33,47 @@ var SyncVersions = operation.Op[string, []api.SyncVersion]{
 	Summary: syncStep + "Lists the versions of a name, newest first, and then the parts of unfinished uploads.",
 	Params:  param.List[string]{syncName}, Validate: checkSyncName,
 	Errors: []api.Code{api.CodeNoLeader}, Example: "name=site", Sample: []api.SyncVersion{},
+}
+
+// SyncOptions returns the options of a name.
+var SyncOptions = operation.Op[string, api.SyncOptions]{
+	Method: "GET", Path: "/sync/options", Scope: api.ScopeRead, Reach: route.OneNamespace,
+	Summary: syncStep + "Returns the options that stay with a name. If none were saved, there is no `revision`, and they are those that its versions show.",
+	Params:  param.List[string]{syncName}, Validate: checkSyncName,
+	Errors: []api.Code{api.CodeNoLeader, api.CodeUnsupported}, Example: "name=site",
+	Sample: api.SyncOptions{Keep: 3, Pin: api.PinOptions{Name: "site", Mode: api.ModeRecursive}, Revision: 42},
+}
+
+// MaxSyncOptionsBytes is the limit of an api.SyncOptions as JSON.
+const MaxSyncOptionsBytes = 64 << 10
+
+// SyncOptionsRequest is the request of SaveSyncOptions.
+type SyncOptionsRequest struct {
+	Name string
+	JSON []byte
+}
+
+// Decode returns the valid options of the request. Errors have code invalid.
+func (r SyncOptionsRequest) Decode() (o api.SyncOptions, _ error) {
+	if err := json.Unmarshal(r.JSON, &o); err != nil {
+		return o, api.Errorf(api.CodeInvalid, "the body is not the options of a sync; send a response of GET /sync/options with your changes: %w", err)
+	}
+	if o.Pin.Name = r.Name; o.Keep < 0 || !o.Pin.ExpireAt.IsZero() {
+		return o, api.Errorf(api.CodeInvalid, "the options have a negative keep or an expiry; omit them")
+	}
+	return o, cmp.Or(o.Pin.Validate(), checkSyncRequest(SyncRequest{SyncPin: api.SyncPin{Options: o.Pin}}))
+}
+
+// SaveSyncOptions stores the options of a name.
+var SaveSyncOptions = operation.Op[SyncOptionsRequest, operation.None]{
+	Method: "POST", Path: "/sync/options", Scope: api.ScopeAdd, Reach: route.OneNamespace, Strict: true,
+	Summary: syncStep + "Replaces the options of a name that has a version. It fails with `conflict` if they have changed since `revision`. " +
+		"Keeping fewer versions or copies needs the scope `unpin`.",
+	Params: param.List[SyncOptionsRequest]{param.Within(func(r *SyncOptionsRequest) *string { return &r.Name }, syncName)},
+	Body: &operation.Body[SyncOptionsRequest]{Field: func(r *SyncOptionsRequest) *[]byte { return &r.JSON }, Limit: MaxSyncOptionsBytes,
+		Description: "The options, as `GET /sync/options` returns them.", Example: "--data-binary @options.json"},
+	Validate: func(r SyncOptionsRequest) error { return checkSyncName(r.Name) }, Example: "name=site",
+	Errors: route.WithCodes(route.WriteErrors, api.CodeNotFound, api.CodeConflict, api.CodeTooLarge, api.CodeUnsupported),
 }
 
 // SyncLinksRequest selects blocks below a pin.

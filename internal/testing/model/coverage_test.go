@@ -25,7 +25,7 @@ var exempt = map[string][]string{
 	"it needs more pins or bytes than the pool has":      {"POST /unpins/{token}", "DELETE /sync/parts", "DELETE /uploads/{id}"},
 	"it needs a repository that another Kubo has filled": {"DELETE /ipfs/pins/{cid}", "POST /ipfs/pins/handover"},
 	"it keeps no content": {"POST /webhooks/{webhook}/test", "POST /webhooks/{webhook}/retry",
-		"POST /names/{key}", "POST /owned-names/{label}/rename"},
+		"POST /names/{key}", "POST /owned-names/{label}/rename", "POST /sync/options"},
 	"not modelled: the cluster builds the content, so the model does not know its bytes": {"POST /orbitdb/{manifest}", "DELETE /orbitdb/{manifest}",
 		"POST /publications/rekey"},
 	"not modelled: the keys of names": {"POST /owned-names/{label}/adopt", "POST /owned-names/{label}/import"},
