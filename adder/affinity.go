@@ -56,7 +56,7 @@ func newestHolders(pins iter.Seq2[api.Pin, error]) []peer.ID {
 		if count++; err != nil || count > maxSameName {
 			return nil
 		}
-		if !pin.Timestamp.Before(newest.Timestamp) {
+		if !pin.LastRequested().Before(newest.LastRequested()) {
 			newest = pin
 		}
 	}

@@ -39,6 +39,8 @@ type BulkLine struct {
 	Force   bool       `codec:",omitempty"` // apply the line even if the pin is protected
 	Options PinOptions `codec:",omitempty"`
 	Reset   Reset      `codec:",omitempty"` // in JSON, "clear" and "replace_options"
+	// Separate, "separate" in JSON, is as in PinRequest.
+	Separate bool `codec:",omitempty"`
 	// Claim, if set, restricts an unpin to one Pinning Service API request; see RequestKey.
 	Claim *string `codec:",omitempty"`
 	// Import is set if the pin comes from an export. It is not part of the JSON form.
@@ -83,6 +85,7 @@ type bulkJSON struct {
 	Cid     string `json:"cid"`
 	PinOptions
 	Reset
+	Separate bool               `json:"separate"`
 	Type     PinType            `json:"type"`
 	MaxDepth syntax.JSONInteger `json:"max_depth"`
 	Sharding *Sharding          `json:"sharding"`
@@ -157,7 +160,7 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 	l.Options.ReplicationFactorMin, l.Options.ReplicationFactorMax = int(in.ReplicationFactorMin), int(in.ReplicationFactorMax)
 	l.Options.Protect = in.Protect != nil && *in.Protect
 	l.Options.ExpireAt, l.Options.Metadata, l.Options.MaxSize = time.Time(in.ExpireAt), in.Metadata, Bytes(in.MaxSize)
-	if l.Reset = in.Reset; in.Protect != nil && !*in.Protect {
+	if l.Reset, l.Separate = in.Reset, in.Separate; in.Protect != nil && !*in.Protect {
 		l.Reset.Clear = append(l.Reset.Clear, "protect")
 	}
 	var err error
@@ -273,6 +276,7 @@ func (l *BulkLine) AppendJSON(to []byte) ([]byte, error) {
 	if !l.Unpin {
 		w.put("clear", l.Reset.Clear, len(l.Reset.Clear) > 0)
 		w.put("replace_options", true, l.Reset.All)
+		w.put("separate", true, l.Separate)
 		for _, option := range Options {
 			if option.Given(&l.Options) {
 				w.put(option.Key, option.Value(&l.Options), true)

@@ -196,6 +196,8 @@ type PinRequest struct {
 	Force bool `json:",omitempty"`
 	// Reset names the options of an existing pin that do not stay although Options leaves them unset.
 	Reset Reset `json:",omitzero" codec:",omitempty"`
+	// Separate leaves a pin of the CID under another name as it is, and makes a record beside it. Written implies that.
+	Separate bool `json:",omitempty" codec:",omitempty"`
 	// Keep never gives an existing pin an earlier expiry or a lower size limit.
 	Keep bool
 	// Claim distinguishes several requests of one namespace for the same CID; see ClaimID.Key. Without Keep, Options

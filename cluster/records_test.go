@@ -98,6 +98,16 @@ func TestPinByNameChangesOneRecord(t *testing.T) {
 	})
 }
 
+func TestSeparateLineRenamesNothing(t *testing.T) {
+	inBothNamespaces(t, "bulk", func(t *testing.T, w *tenantWorld, ns string) {
+		for range 2 {
+			w.bulkLine(w.as(ns), api.BulkLine{Cid: testCid(1), Options: api.PinOptions{Name: "ann"}})
+			w.bulkLine(w.as(ns), api.BulkLine{Cid: testCid(1), Options: api.PinOptions{Name: "ben"}, Separate: true})
+			w.records(ns, "ann", "ben")
+		}
+	})
+}
+
 func TestUploadLeavesAnotherNameInTheTrash(t *testing.T) {
 	inBothNamespaces(t, "upload", func(t *testing.T, w *tenantWorld, ns string) {
 		w.keepTrash(ns, 24*time.Hour)

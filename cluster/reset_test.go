@@ -7,11 +7,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// precious returns options that no default has.
-func precious() api.PinOptions {
-	return api.PinOptions{ReplicationFactorMin: 3, ReplicationFactorMax: 3, Name: "precious", Mode: api.ModeDirect, Protect: true,
-		Metadata: map[string]string{"owner": "ann", "year": "2026"}, Avoid: []string{"zone=attic"}, SpreadBy: []string{"rack"},
-		Priority: api.PriorityHigh, MaxSize: 1 << 20}
+// precious returns options that no default has. Customers cannot set tags.
+func precious(namespace string) api.PinOptions {
+	o := api.PinOptions{ReplicationFactorMin: 3, ReplicationFactorMax: 3, Name: "precious", Mode: api.ModeDirect, Protect: true,
+		Metadata: map[string]string{"owner": "ann", "year": "2026"}, Priority: api.PriorityHigh, MaxSize: 1 << 20}
+	if namespace == defaultNS {
+		o.Avoid, o.SpreadBy = []string{"zone=attic"}, []string{"rack"}
+	}
+	return o
 }
 
 func TestPinningAgainChangesOnlyWhatItNames(t *testing.T) {
@@ -42,7 +45,7 @@ func TestPinningAgainChangesOnlyWhatItNames(t *testing.T) {
 		for _, route := range []string{"pin", "bulk"} {
 			inBothNamespaces(t, route+" "+name, func(t *testing.T, w *tenantWorld, ns string) {
 				w.pin(ns, 2, api.PinOptions{})
-				first := w.pin(ns, 1, precious()).Pin
+				first := w.pin(ns, 1, precious(ns)).Pin
 				time.Sleep(time.Hour)
 				var warning string
 				if test.again.Cid = testCid(1); route == "bulk" {
@@ -50,10 +53,13 @@ func TestPinningAgainChangesOnlyWhatItNames(t *testing.T) {
 				} else {
 					warning = w.write(ns, test.again).Warning
 				}
-				want := precious()
+				want := precious(ns)
 				test.want(&want)
 				if got := w.claim(ns, 1); !got.Options.Same(want) || !got.Created.Equal(first.Timestamp) || warning != "" {
 					t.Errorf("got  %+v\nwant %+v\ncreated %s, and first %s; warning %q", got.Options, want, got.Created, first.Timestamp, warning)
+				}
+				if got := w.get(testCid(1)).LastRequested(); route == "pin" && time.Since(got) > time.Second {
+					t.Errorf("holders and GC take the pin for one of %s", got)
 				}
 			})
 		}
@@ -73,12 +79,12 @@ func TestPinBesideARequestKeepsItsNameShown(t *testing.T) {
 
 func TestClearIsRefusedWithoutTheRightOrAnOption(t *testing.T) {
 	inBothNamespaces(t, "pin", func(t *testing.T, w *tenantWorld, ns string) {
-		w.pin(ns, 1, precious())
+		w.pin(ns, 1, precious(ns))
 		for option, want := range map[string]api.Code{"protect": api.CodeProtected, "colour": api.CodeInvalid, "erasure": api.CodeInvalid, "meta-": api.CodeInvalid} {
 			_, err := w.cluster.Pin(w.as(ns), api.PinRequest{Cid: testCid(1), Reset: api.Reset{Clear: []string{"name", option}}})
 			wantCode(t, option, err, want)
 		}
-		if got := w.claim(ns, 1).Options; !got.Same(precious()) {
+		if got := w.claim(ns, 1).Options; !got.Same(precious(ns)) {
 			t.Errorf("the pin has %+v", got)
 		}
 	})

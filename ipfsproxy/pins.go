@@ -281,7 +281,7 @@ func (p *proxy) replaceClaims(ctx context.Context, before api.Pin, claim *string
 		return err
 	}
 	old := before.Cid
-	if now, err := p.deps.Service.Allocation(ctx, old); err == nil && !now.Timestamp.Equal(before.Timestamp) {
+	if now, err := p.deps.Service.Allocation(ctx, old); err == nil && !now.LastRequested().Equal(before.LastRequested()) {
 		return nil // the old CID was pinned again while the new one was fetched, so it stays
 	}
 	result, err := replace.Record(ctx, p.deps.Service, api.UnpinRequest{Cid: old, Claim: claim, After: &api.ClaimID{Cid: next.pin.Cid}})

@@ -103,7 +103,7 @@ func laterThan(listing *blockrepo.Listing) func(api.Pin) bool {
 // If that is zero, no clock decides: all pins count until a complete listing finds few missing, and then no later ones.
 func (n *Node) checkRestored(ctx context.Context, o *openNode, before time.Time) error {
 	listing := n.recovery.Listing()
-	later := func(pin api.Pin) bool { return pin.Timestamp.After(before) }
+	later := func(pin api.Pin) bool { return pin.LastRequested().After(before) }
 	if before.IsZero() {
 		later = laterThan(listing)
 	}
@@ -111,7 +111,7 @@ func (n *Node) checkRestored(ctx context.Context, o *openNode, before time.Time)
 	var listed bool
 	var missing []api.Cid
 	index, err := n.listAllocated(ctx, func(pin api.Pin) bool {
-		if listed = true; later(pin) || pin.Timestamp.IsZero() { // without a time, it is an unpinned version
+		if listed = true; later(pin) || pin.LastRequested().IsZero() { // without a time, it is an unpinned version
 			return true
 		}
 		var kept bool

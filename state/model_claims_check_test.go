@@ -257,13 +257,15 @@ func (m *model) dailyUsage(name string, now time.Time) (out []api.DailyUsage) {
 	return out
 }
 
-// viewNamed is viewOf for a listing by name, which shows the newest claim that has the name and is not replaced.
-func viewNamed(pin api.Pin, own []api.Claim, name string) api.Pin {
-	view := viewOf(pin, own)
-	named := keep(own, func(claim api.Claim) bool { return claim.Options.Name == name && !claim.ReplacedBy.Defined() })
-	if name != "" && view.Name != name && len(named) > 0 {
+// viewNamed is viewOf for a listing by name or metadata, which shows the newest match that has a name and is not replaced.
+func viewNamed(pin api.Pin, own []api.Claim, filter api.PinFilter) api.Pin {
+	view, labels := viewOf(pin, own), api.PinFilter{Name: filter.Name, NamePrefix: filter.NamePrefix, Meta: filter.Meta}
+	named := keep(own, func(claim api.Claim) bool {
+		return claim.Options.Name != "" && labels.Selects(api.Pin{PinOptions: claim.Options}) && !claim.ReplacedBy.Defined()
+	})
+	if !labels.Selects(view) && len(named) > 0 {
 		last := named[len(named)-1]
-		view.Name, view.Metadata, view.Timestamp = name, last.Options.Metadata, last.Created
+		view.Name, view.Metadata, view.Timestamp = last.Options.Name, last.Options.Metadata, last.Created
 	}
 	return view
 }
@@ -293,8 +295,8 @@ func compareViews(t testingT, p *state.Pinset, m *model, name string, order []ap
 		var claims []api.Claim
 		for _, pin := range keep(order, placement.Selects) {
 			own := claimsIn(m.claimsOn(pin.Cid), name)
-			if len(own) > 0 && conditions.Selects(viewNamed(pin, own, filter.Name)) {
-				views = append(views, viewNamed(pin, own, filter.Name))
+			if len(own) > 0 && conditions.Selects(viewNamed(pin, own, filter)) {
+				views = append(views, viewNamed(pin, own, filter))
 			}
 			claims = append(claims, keep(own, func(claim api.Claim) bool { return conditions.Selects(viewOf(pin, []api.Claim{claim})) })...)
 		}

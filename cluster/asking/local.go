@@ -79,9 +79,9 @@ func (c *Local) localStatus(id api.Cid, pin api.Pin, exists bool) (api.PinInfo, 
 	case !exists:
 		info.Status, info.Timestamp = api.StatusUnpinned, time.Now()
 	case pin.AllocatedTo(c.cfg.Self):
-		info.Status, info.Timestamp = api.StatusPinQueued, pin.Timestamp // committed, but not yet seen by the tracker
+		info.Status, info.Timestamp = api.StatusPinQueued, pin.LastRequested() // committed, but not yet seen by the tracker
 	default:
-		info.Status, info.Timestamp = api.StatusRemote, pin.Timestamp
+		info.Status, info.Timestamp = api.StatusRemote, pin.LastRequested()
 	}
 	c.identity().write(&info.PinInfoShort)
 	return info, nil

@@ -212,7 +212,7 @@ func (m *merge) fill(global api.GlobalPinInfo, pin api.Pin) {
 		}
 		if m.query.Shows(status) {
 			short := s.base
-			short.Status, short.Timestamp = status, pin.Timestamp
+			short.Status, short.Timestamp = status, pin.LastRequested()
 			global.PeerMap[s.key] = short
 		}
 	}

@@ -113,7 +113,7 @@ func (c *Statuses) callHolders(ctx context.Context, id api.Cid, q api.StatusQuer
 		if exists && !pin.AllocatedTo(member) {
 			if q.Shows(api.StatusRemote) {
 				mu.Lock() // earlier goroutines may be writing
-				global.PeerMap[member.String()] = c.localView(member, api.StatusRemote, pin.Timestamp, "")
+				global.PeerMap[member.String()] = c.localView(member, api.StatusRemote, pin.LastRequested(), "")
 				mu.Unlock()
 			}
 			continue
@@ -156,7 +156,7 @@ func (c *Statuses) adjustForLag(member peer.ID, pin api.Pin, reported api.PinInf
 	default:
 		return answer
 	}
-	answer.Status, answer.Timestamp = api.StatusPinQueued, pin.Timestamp
+	answer.Status, answer.Timestamp = api.StatusPinQueued, pin.LastRequested()
 	answer.Error = fmt.Sprintf("%s has not seen the current version of this pin: "+
 		"it or this peer is behind on the Raft log (pin revision %d)", c.peers.NameOf(member), pin.Revision)
 	return answer
@@ -275,11 +275,11 @@ func (c *Statuses) answerOf(member peer.ID, pin api.Pin, reported map[string]api
 	case known:
 		return c.adjustForLag(member, pin, info)
 	case !pin.AllocatedTo(member):
-		short.Timestamp = pin.Timestamp
+		short.Timestamp = pin.LastRequested()
 	case failed != nil:
 		short.Status, short.Timestamp, short.Error = api.StatusClusterError, time.Now(), serverpath.Hide(failed.Error())
 	default: // committed, but not yet seen by the peer's tracker
-		short.Status, short.Timestamp = api.StatusPinQueued, pin.Timestamp
+		short.Status, short.Timestamp = api.StatusPinQueued, pin.LastRequested()
 	}
 	return short
 }

@@ -61,7 +61,7 @@ func (c *Statuses) batchedStatus(ctx context.Context, id api.Cid) (info api.Glob
 	pin, info := updates[0].Pin, updates[0].Status
 	for _, member := range c.peers.Members() {
 		if !pin.AllocatedTo(member) {
-			info.PeerMap[member.String()] = c.localView(member, api.StatusRemote, pin.Timestamp, "")
+			info.PeerMap[member.String()] = c.localView(member, api.StatusRemote, pin.LastRequested(), "")
 		}
 	}
 	return info, true, nil

@@ -222,7 +222,8 @@ func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now t
 }
 
 func (d *bulkDecision) request(line *api.BulkLine) api.PinRequest {
-	return api.PinRequest{Cid: line.Cid, Options: line.Options, Reset: line.Reset, RequestID: line.RequestID, Force: line.Force, By: d.by}
+	return api.PinRequest{Cid: line.Cid, Options: line.Options, Reset: line.Reset, Separate: line.Separate,
+		RequestID: line.RequestID, Force: line.Force, By: d.by}
 }
 
 func (d *bulkDecision) retryLookup(line *api.BulkLine, current api.Pin, now time.Time) agreement.Command {

@@ -62,7 +62,9 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	claim := api.Claim{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: req.Claim}, Options: options,
 		Inherited: storedInherited(version, open, &options), Created: c.creation.created(version, now), Creator: req.By.Principal()}
 	if exists && (hasKey || bulk && len(set.Of(namespace.Name)) > 1 && sameButForForm(old.Options, options)) {
-		claim.Created, claim.Creator = old.Created, old.Creator
+		claim.Created, claim.Renewed, claim.Creator = old.Created, old.Renewed, old.Creator
+	} else if !hasKey {
+		keepDate(&claim, &set)
 	}
 	if req.Revision == 0 {
 		if err := checkClaimSize(ctx, by, set, namespace.Name, own, options); err != nil {

@@ -11,7 +11,8 @@ import (
 // chooseRecord returns the key of the claim that a request without one is about. A namespace's first record of a CID
 // is its primary claim, and an upload under another name makes a further one.
 func (c *Decider) chooseRecord(req *api.PinRequest, set *claims.Set) string {
-	if len(set.Claims) == 0 || req.Options.PinUpdate.Defined() && req.Written == 0 || c.deps.State.Version() < api.NamespacesSince ||
+	separate := req.Separate || req.Written > 0
+	if len(set.Claims) == 0 || req.Options.PinUpdate.Defined() && !separate || c.deps.State.Version() < api.NamespacesSince ||
 		(api.Pin{Cid: req.Cid, PinOptions: req.Options}).IsFiles() {
 		return ""
 	}
@@ -25,7 +26,7 @@ func (c *Decider) chooseRecord(req *api.PinRequest, set *claims.Set) string {
 		return ""
 	case slices.ContainsFunc(further, func(claim api.Claim) bool { return claim.Options.Name == name }):
 		return claims.RecordKey(name)
-	case req.Written == 0 && len(further) == 0: // a pin by CID renames the only record
+	case !separate && len(further) == 0: // a pin by CID renames the only record
 		return ""
 	}
 	if !exists { // a new primary claim would take the place of its entry in the trash

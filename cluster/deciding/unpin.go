@@ -139,7 +139,7 @@ func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action strin
 			return nil, err
 		}
 		current, exists := set.Find(claim.Namespace, claim.ID.Key)
-		if !exists || !current.Created.Equal(claim.Created) || !sameClaim(current, claim) {
+		if !exists || !current.LastRequested().Equal(claim.LastRequested()) || !sameClaim(current, claim) {
 			return nil, agreement.ErrNothingToDo
 		}
 		cmd, err := c.planRemoval(ctx, removal{set: set, claims: []api.Claim{current}, action: action,

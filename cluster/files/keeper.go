@@ -189,7 +189,7 @@ func (k *Keeper) pins(ctx context.Context, repo string, root cid.Cid) ([]api.Pin
 	k.cfg.History.SetForgotten(newer)
 	slices.SortFunc(pins, func(a, b api.Pin) int {
 		// Timestamp first: reallocation changes the revision.
-		return cmp.Or(a.Timestamp.Compare(b.Timestamp), cmp.Compare(a.Revision, b.Revision))
+		return cmp.Or(a.LastRequested().Compare(b.LastRequested()), cmp.Compare(a.Revision, b.Revision))
 	})
 	return pins, nil
 }

@@ -68,5 +68,5 @@ func (c *Duties) oldPinsHaveCopies(ctx context.Context) bool {
 
 // lacksCopy reports whether an old pin has no complete copy, unless only a tenant can change that.
 func (c *Duties) lacksCopy(u watch.Update) bool {
-	return !u.Gone && walltime.Elapsed(u.Pin.Timestamp, c.deps.Wall(), newPinAge) && !u.Copies().HasCopy() && !tenantfault.Pin(c.deps.State, u.Status)
+	return !u.Gone && walltime.Elapsed(u.Pin.LastRequested(), c.deps.Wall(), newPinAge) && !u.Copies().HasCopy() && !tenantfault.Pin(c.deps.State, u.Status)
 }

@@ -13,13 +13,13 @@ import (
 type Unfetched map[string]int64 // maps the CID to the time of the pin's last request, in Unix nanoseconds
 
 // Add adds a pin to the set.
-func (u Unfetched) Add(pin api.Pin) { u[pin.Cid.KeyString()] = pin.Timestamp.UnixNano() }
+func (u Unfetched) Add(pin api.Pin) { u[pin.Cid.KeyString()] = pin.LastRequested().UnixNano() }
 
 // has reports whether the pin is in the set. It is false for a pin that was requested again since
 // Add, because an upload may have brought its blocks.
 func (u Unfetched) has(pin api.Pin) bool {
 	requested, ok := u[pin.Cid.KeyString()]
-	return ok && requested == pin.Timestamp.UnixNano()
+	return ok && requested == pin.LastRequested().UnixNano()
 }
 
 // unfetchedByPeer holds, for each peer, the pins of which it has no block, even while it is down.

@@ -25,6 +25,8 @@ type Set struct {
 	ShallowCopies bool
 	// RecordsForms reports that the cluster stores the Form of a claim. Load fills it in where it is not stored.
 	RecordsForms bool
+	// RecordsRenewals reports that the cluster stores when a claim was requested again.
+	RecordsRenewals bool
 
 	unrecorded []state.ClaimRef // the claims whose Form would change with that of the pin
 }
@@ -41,7 +43,8 @@ func Read(pinset *state.Pinset, id api.Cid) (Set, error) {
 // Load is Read for a caller that has read the pin already. The result has a newer pin if that has changed.
 func Load(pinset *state.Pinset, id api.Cid, pin api.Pin) (Set, error) {
 	version := pinset.Version()
-	s := Set{Cid: id, ShallowCopies: version >= api.IsolationSince, RecordsForms: version >= api.PromisesSince}
+	s := Set{Cid: id, ShallowCopies: version >= api.IsolationSince, RecordsForms: version >= api.PromisesSince,
+		RecordsRenewals: version >= api.RenewedSince}
 	for pin.Claimed {
 		all, err := pinset.ClaimsOn(id.Cid)
 		if err != nil {
@@ -114,7 +117,7 @@ func inNamespace(all []api.Claim, namespace string) (out []api.Claim) {
 // AsPin returns a claim as if it were the only one: a pin with the claim's options and the set's holders.
 func (s Set) AsPin(claim api.Claim) api.Pin {
 	return api.Pin{PinOptions: claim.Options, Cid: s.Cid, Type: api.TypeData, MaxDepth: claim.Options.Mode.MaxDepth(),
-		Allocations: s.Pin.Allocations, Timestamp: claim.Created, Revision: s.Pin.Revision, Inherited: claim.Inherited}
+		Allocations: s.Pin.Allocations, Timestamp: claim.Created, Renewed: claim.Renewed, Revision: s.Pin.Revision, Inherited: claim.Inherited}
 }
 
 // Change returns the command that stores put and deletes remove. Its pin keeps every holder, so the
@@ -135,8 +138,8 @@ func (s Set) Change(put, remove []api.Claim, members func() []peer.ID, now time.
 	rest.Claims = next
 	pin := s.derive(next)
 	for i := range put { // a date in the future would hide this request from the holders
-		if created := put[i].Created; walltime.Misdated(pin.Timestamp, now) && !walltime.Elapsed(created, now, time.Minute) {
-			pin.Timestamp = created
+		if walltime.Misdated(pin.LastRequested(), now) && !walltime.Elapsed(put[i].LastRequested(), now, time.Minute) {
+			pin.Timestamp, pin.Renewed = put[i].Created, put[i].Renewed
 		}
 	}
 	if !pin.IsEverywhere() {
@@ -206,6 +209,7 @@ func (s Set) derive(claims []api.Claim) api.Pin {
 	if own := Without(claims, func(claim *api.Claim) bool { return claim.Namespace != api.DefaultNamespace }); len(own) > 0 {
 		options, _ := api.MergeClaims(own)
 		pin.Name, pin.Metadata, pin.Protect, pin.Timestamp = options.Name, options.Metadata, options.Protect, own[len(own)-1].Created
+		pin.Renewed = lastRenewal(own, time.Time{})
 		if len(options.SpreadBy) > 0 { // a customer's older claim may name the cluster's default
 			pin.SpreadBy = options.SpreadBy
 		}
@@ -217,11 +221,21 @@ func (s Set) derive(claims []api.Claim) api.Pin {
 	}
 	// Holders verify their blocks when the pin's timestamp changes, so removing the newest claim must
 	// not change it. Nor must a move to the trash.
-	pin.Timestamp = s.Pin.Timestamp
+	pin.Timestamp, pin.Renewed = s.Pin.Timestamp, lastRenewal(claims, s.Pin.Renewed)
 	for i := range claims {
 		if created := trash.Original(claims[i]).Created; created.After(pin.Timestamp) {
 			pin.Timestamp = created
 		}
 	}
 	return pin
+}
+
+// lastRenewal returns the latest Renewed of claims, or last if that is later.
+func lastRenewal(claims []api.Claim, last time.Time) time.Time {
+	for i := range claims {
+		if claims[i].Renewed.After(last) {
+			last = claims[i].Renewed
+		}
+	}
+	return last
 }

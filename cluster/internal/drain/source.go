@@ -178,7 +178,7 @@ func (d *source) move(ctx context.Context, task mover.Task, spend func(uint64)) 
 func (d *source) noteEmpty(empty map[peer.ID]time.Time, pin api.Pin) {
 	for _, id := range d.holding(pin) {
 		if !d.Peers.MayHave(id, pin) {
-			empty[id] = pin.Timestamp
+			empty[id] = pin.LastRequested()
 		}
 	}
 }
@@ -187,7 +187,7 @@ func (d *source) noteEmpty(empty map[peer.ID]time.Time, pin api.Pin) {
 // the drain does not wait for another attempt, unless it got a block or the pin was requested again since.
 func failIfEmpty(short api.PinInfoShort, pin api.Pin, emptyAt time.Time) api.PinInfoShort {
 	empty := short.Blocks == 0 && short.Reason != api.ReasonIncomplete // a copy that was complete has no count while queued
-	if emptyAt.Equal(pin.Timestamp) && empty && short.Status.Match(api.StatusPinQueued|api.StatusPinning) {
+	if emptyAt.Equal(pin.LastRequested()) && empty && short.Status.Match(api.StatusPinQueued|api.StatusPinning) {
 		short.Status = api.StatusPinError
 	}
 	return short

@@ -83,7 +83,7 @@ func (r *Repairer) judgeStuck(stuck map[api.Cid]stuckPin, incomplete map[api.Cid
 	r.Relocator.NoteSize(u)
 	failing := summary.Any(func(h copies.Holder) bool { return h.State() == copies.Failed || h.Reason != "" })
 	is := failing && summary.Stuck(r.Relocator.Wall().Add(-time.Since(u.Asked)))
-	pin := stuckPin{requested: u.Pin.Timestamp.Unix(), tenant: is && tenantfault.Pin(r.State, u.Status),
+	pin := stuckPin{requested: u.Pin.LastRequested().Unix(), tenant: is && tenantfault.Pin(r.State, u.Status),
 		failing: form.RebuildFails(summary.Reports, failingAttempts)}
 	if root := owner.Of(r.State, u.Pin).Cid; root != c {
 		pin.root = root

@@ -195,7 +195,7 @@ func (s *Service) Unpin(ctx context.Context, manifest api.Cid, force bool, confi
 	case !force && slices.ContainsFunc(pins, func(pin api.Pin) bool { return pin.Protect }):
 		return api.Errorf(api.CodeProtected, "%s is protected; to unpin it anyway use 'cluster-ctl orbitdb unpin --force', or force=true in the REST API", address)
 	}
-	slices.SortFunc(pins, func(a, b api.Pin) int { return a.Timestamp.Compare(b.Timestamp) }) // after a failure, the newest remains
+	slices.SortFunc(pins, func(a, b api.Pin) int { return a.LastRequested().Compare(b.LastRequested()) }) // after a failure, the newest remains
 	for _, pin := range pins {
 		_, err := s.deps.Cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, Force: force, Confirm: confirm})
 		if err != nil && !errors.Is(err, api.ErrNotFound) {

@@ -11,7 +11,7 @@ import (
 )
 
 // lineKeys are the keys that api.BulkLine reads besides those of api.Options.
-var lineKeys = []string{"cid", "path", "unpin", "force", "clear", "replace_options", "confirm", "type", "max_depth", "allocations", "reference",
+var lineKeys = []string{"cid", "path", "unpin", "force", "clear", "replace_options", "separate", "confirm", "type", "max_depth", "allocations", "reference",
 	"timestamp", "revision", "namespace", "blocks", "bytes", "sharding", KeyExportBegins, KeyExportEnds}
 
 func isLineKey(key string) bool {

@@ -55,7 +55,7 @@ func (i *Importer) changedOptions(now, saved api.Claim) (keys []string) {
 	if i.Rules.Change != nil {
 		i.Rules.Change(&restored)
 	}
-	if at := now.Options.ExpireAt; now.Created.Equal(saved.Created) && !restored.ExpireAt.IsZero() && at.After(restored.ExpireAt) && !at.After(i.Rules.MinExpiry) {
+	if at := now.Options.ExpireAt; now.LastRequested().Equal(saved.Created) && !restored.ExpireAt.IsZero() && at.After(restored.ExpireAt) && !at.After(i.Rules.MinExpiry) {
 		restored.ExpireAt = at
 	}
 	for _, option := range api.Options {

@@ -32,7 +32,7 @@ func termsOf(claim api.Claim) terms {
 	if len(o.Metadata) > 0 {
 		labels = hashKey(fmt.Sprint(o.Name, o.Metadata))
 	}
-	t := terms{created: claim.Created.UnixMicro(), mode: o.Mode, min: int32(o.ReplicationFactorMin), max: int32(o.ReplicationFactorMax),
+	t := terms{created: claim.LastRequested().UnixMicro(), mode: o.Mode, min: int32(o.ReplicationFactorMin), max: int32(o.ReplicationFactorMax),
 		labels: [8]byte(labels[:]), replaced: claim.ReplacedBy.Defined(), isPrimary: claim.ID.Key == ""}
 	if !o.ExpireAt.IsZero() {
 		t.expires = o.ExpireAt.UnixMicro()

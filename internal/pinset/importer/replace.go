@@ -33,7 +33,7 @@ func (i *Importer) compare(ctx context.Context) error {
 			i.notePresent(state.PlainClaim(record.Pin))
 			i.noteForm(state.PlainClaim(record.Pin), record.Pin)
 		}
-		pin := api.Pin{Cid: record.Pin.Cid, Revision: record.Pin.Revision, Timestamp: record.Pin.Timestamp}
+		pin := api.Pin{Cid: record.Pin.Cid, Revision: record.Pin.Revision, Timestamp: record.Pin.Timestamp, Renewed: record.Pin.Renewed}
 		if record.IsPin() && len(record.Claims) == 0 && i.compareClaim(api.DefaultNamespace, api.ClaimID{Cid: pin.Cid}, record.Pin.PinOptions) {
 			i.remove(backup.Record{Pin: pin}, record.Pin.Protect)
 		}
@@ -46,7 +46,7 @@ func (i *Importer) compare(ctx context.Context) error {
 			}
 			i.notePresent(claim)
 			if i.compareClaim(claim.Namespace, claim.ID, claim.Options) && !offline[claim.Namespace] && !claim.ID.IsName() { // names stay, and release their own pins
-				bare := api.Claim{Namespace: claim.Namespace, ID: claim.ID, Created: claim.Created}
+				bare := api.Claim{Namespace: claim.Namespace, ID: claim.ID, Created: claim.Created, Renewed: claim.Renewed}
 				i.remove(backup.Record{Pin: pin, Claims: []api.Claim{bare}}, claim.Options.Protect)
 			}
 		}

@@ -81,7 +81,7 @@ func (l *Updates) record(ctx context.Context, old api.Pin, next api.Cid) (api.Pi
 			return result, err
 		}
 		now, readErr := l.ownPin(ctx, old.Cid)
-		if readErr != nil || now.Revision == old.Revision || !now.Timestamp.Equal(old.Timestamp) || !now.Same(old.PinOptions) {
+		if readErr != nil || now.Revision == old.Revision || !now.LastRequested().Equal(old.LastRequested()) || !now.Same(old.PinOptions) {
 			return result, err
 		}
 		old = now

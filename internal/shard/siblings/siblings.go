@@ -79,7 +79,7 @@ func NoSpareForUnbuilt(roots iter.Seq2[api.Pin, error], usable int, now time.Tim
 		if err != nil {
 			return "", err
 		}
-		if root.Claimed && root.Form() == string(api.ShardsBuilding) && now.Sub(root.Timestamp) > claimPatience {
+		if root.Claimed && root.Form() == string(api.ShardsBuilding) && now.Sub(root.LastRequested()) > claimPatience {
 			continue
 		}
 		if target := root.Sharding.Target(); target != nil && target.Shards == 0 && target.Erasure.Width() > usable {

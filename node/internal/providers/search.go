@@ -56,7 +56,7 @@ func (f *Finder) Start(ctx context.Context, pin api.Pin, hint func() string) (*S
 	}
 	lookups, cancel := context.WithCancel(ctx)
 	s := &Search{finder: f, root: pin.Cid.Cid, hint: hint, cancel: cancel,
-		request: request{namespace: pin.Namespace, urgent: pin.Priority == api.PriorityHigh, pinnedAt: pin.Timestamp},
+		request: request{namespace: pin.Namespace, urgent: pin.Priority == api.PriorityHigh, pinnedAt: pin.LastRequested()},
 		due:     make(chan struct{}, 1), received: make(chan struct{}, 1), working: make(chan struct{}, 1), changed: make(chan struct{})}
 	f.add(s)
 	s.running.Go(func() {

@@ -88,7 +88,7 @@ func (r *Record) setClaims(pin api.Pin, claims []api.Claim) {
 	c, before, held := &r.Claims, r.Claims, r.Claims.Deepest()
 	var modes [len(c.Copies)]api.PinMode
 	for _, claim := range claims {
-		c.Newest = max(c.Newest, claim.Created.UnixMicro())
+		c.Newest = max(c.Newest, claim.LastRequested().UnixMicro())
 		c.Shared = c.Shared || claim.Namespace != claims[0].Namespace
 		if depth := claim.Options.Mode.MaxDepth(); depth > modes[1].MaxDepth() || depth == 0 {
 			modes[min(depth, 1)] = claim.Options.Mode
@@ -124,7 +124,7 @@ func (r *Record) noteCompleted(claims []api.Claim, before Claims) {
 		if !claim.Pending || !claim.Options.Mode.Covers(api.ModeRecursive) {
 			continue
 		}
-		fetchedAlone := !before.Shared && claim.Created.UnixMicro() <= before.Newest
+		fetchedAlone := !before.Shared && claim.LastRequested().UnixMicro() <= before.Newest
 		if complete && (fetchedAlone || !exceedsLimits(claim, r.Bytes)) || slices.Contains(known, claim.Ref()) {
 			refs = append(refs, claim.Ref())
 		}

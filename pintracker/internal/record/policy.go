@@ -150,7 +150,7 @@ func (p *Policy) queued(rec Record, pin api.Pin, now int64) Record {
 	rec = Record{Status: api.StatusPinQueued, Since: now, Mode: pin.Mode, Form: pin.Form(), Converting: rec.Converting,
 		Due: now, Blocks: rec.Blocks, Bytes: rec.Bytes, LastBlock: rec.LastBlock, Claims: rec.Claims}
 	rec.setPin(pin, partOf(pin, p.Self), p.lane(pin, rec.Claims.Shared), p.keepsLane(pin))
-	age := time.Unix(0, now).Sub(pin.Timestamp)
+	age := time.Unix(0, now).Sub(pin.LastRequested())
 	if p.Ahead != nil {
 		age -= p.Ahead()
 	}

@@ -48,7 +48,7 @@ type Record struct {
 // setPin copies the fields that derive from the pin.
 func (r *Record) setPin(pin api.Pin, part Part, lane uint8, keepsLane bool) {
 	r.Revision, r.Name, r.Part, r.Lane, r.KeepsLane = pin.Revision, pin.Name, part, lane, keepsLane
-	r.RequestedAt, r.OptionsHash = pin.Timestamp.Unix(), optionsHash(pin)
+	r.RequestedAt, r.OptionsHash = pin.LastRequested().Unix(), optionsHash(pin)
 }
 
 // RepeatedBy reports whether pin repeats the recorded request with the same options, which the
@@ -56,7 +56,7 @@ func (r *Record) setPin(pin api.Pin, part Part, lane uint8, keepsLane bool) {
 // metadata or replication factor, is not a repeat. Timestamps have a resolution of one second, so a
 // repeat within the same second is missed.
 func (r *Record) RepeatedBy(pin api.Pin) bool {
-	switch requestedAt := pin.Timestamp.Unix(); {
+	switch requestedAt := pin.LastRequested().Unix(); {
 	case r.Revision == pin.Revision:
 		return false
 	case r.RequestedAt == 0:
