@@ -190,7 +190,9 @@ func (c *Lineage) list(ctx context.Context, q api.BelowQuery, visit func(root, b
 		return ctx.Err()
 	}
 	now := c.now()
-	wanted := func(pin api.Pin) bool { return now.Sub(pin.LastRequested()) < newPinAge || c.isFirstHolder(pin, q.Among) }
+	wanted := func(pin api.Pin) bool {
+		return now.Sub(pin.LastRequested()) < newPinAge || c.isFirstHolder(pin, q.Among)
+	}
 	more := true
 	err := c.node.Below(ctx, c.roots(ctx, q.Namespace, wanted), func(root, below cid.Cid) bool {
 		more = visit(root, below)

@@ -159,20 +159,13 @@ func (s *server) replaceClaim(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, api.Errorf(e.Code, "pin request %s was created, but the request that it replaces, %s, was not removed: %s", nextID, old.ID, e.Message))
 		return
 	}
-	route.Warn(w.Header(), replacementWarning(old, *result.Claim, options, replaced))
+	if old.ID.Cid != nextID.Cid {
+		route.Warn(w.Header(), replaced.Warning)
+	}
 	if claims, _ := s.claims.ClaimsOn(ctx, nextID.Cid); slices.ContainsFunc(claims, func(c api.Claim) bool { return c.ID != nextID && !isReplaced(c) }) {
 		route.Warn(w.Header(), result.Warning) // otherwise it is about the request that was just replaced
 	}
 	s.respond(w, r, http.StatusAccepted, s.acceptedStatus(ctx, *result.Claim))
-}
-
-// replacementWarning says why the CID of the claim old stays pinned or, if next has the same CID, which options
-// it has lost. asked are the options of the request, and removed is the result of removing old.
-func replacementWarning(old, next api.Claim, asked api.PinOptions, removed api.PinResult) string {
-	if old.ID.Cid != next.ID.Cid {
-		return removed.Warning
-	}
-	return reduction.ResetWarning(next.ID.Cid, asked, old.Options, next.Options)
 }
 
 func isReplaced(claim api.Claim) bool {

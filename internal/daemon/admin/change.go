@@ -209,7 +209,9 @@ func (c *changer) removeClaim(ctx context.Context, record backup.Record) (index 
 		return 0, err
 	}
 	claims, err := c.pinset.ClaimsOf(dumped.Namespace, dumped.ID.Cid.Cid)
-	if !slices.ContainsFunc(claims, func(claim api.Claim) bool { return claim.ID == dumped.ID && claim.LastRequested().Equal(dumped.LastRequested()) }) {
+	if !slices.ContainsFunc(claims, func(claim api.Claim) bool {
+		return claim.ID == dumped.ID && claim.LastRequested().Equal(dumped.LastRequested())
+	}) {
 		return 0, err
 	}
 	result, err := c.cluster.Unpin(api.WithCaller(ctx, api.Caller{Namespace: dumped.Namespace}),
