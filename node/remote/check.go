@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/ipfs/go-cid"
@@ -167,7 +166,7 @@ func (n *Node) visit(ctx context.Context, walk *dag.Walk, c cid.Cid) (found bool
 		return true, nil
 	}
 	block, err := n.loadBlock(ctx, c)
-	if api.CodeOf(err) == api.CodeNotFound && !errors.Is(err, errBlockTimeout) {
+	if api.CodeOf(err) == api.CodeNotFound {
 		return false, nil
 	}
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -34,7 +33,6 @@ type Node struct {
 	temp       *tempPins
 	ready      chan struct{}
 	mfsChanged chan struct{} // capacity 1
-	lastMiss   atomic.Int64  // when a block was last not found, in Unix nanoseconds; used only if the node is a cluster
 
 	fetchedMu sync.Mutex
 	fetched   map[string]bool // pins made by Fetch that Pin has not confirmed yet, by pinKey

@@ -15,15 +15,16 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
 const (
 	// blockTimeout is how long the node may search for a block that it does not have.
 	blockTimeout = 10 * time.Second
-	// clusterTimeout is how long an external node that is itself a cluster may take to get a block from
-	// another of its peers. After a miss it gets clusterShortTimeout for a while, since more misses are likely.
-	clusterTimeout, clusterShortTimeout = 3 * time.Second, 300 * time.Millisecond
+	// firstTry is how long an external node that is itself a cluster may take to send a block, before it is asked
+	// whether it has the block at all.
+	firstTry = 300 * time.Millisecond
 	// checkStep is the number of blocks between two calls of pace in Check.
 	checkStep = 64
 )
@@ -38,25 +39,33 @@ func (n *Node) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.B
 }
 
 // LocalBlock reads a block without searching the network. It fails with api.CodeNotFound if the
-// block is missing or corrupt.
+// block is missing or corrupt, and with api.CodeUnavailable if that is unknown.
 func (n *Node) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
-	if !n.transport.cluster.Load() {
-		data, err := n.readBlock(ctx, c, options{"offline": true}, n.quickTimeout)
-		if errors.Is(err, errBlockTimeout) { // Kubo reports a missing block at once
-			err = api.Errorf(api.CodeUnavailable, "%s did not read block %s within %s", n.name, c, n.quickTimeout).Because(api.ReasonTimeout)
+	opts := options{"offline": true}
+	if n.transport.cluster.Load() { // offline, it would read from only one of its peers
+		opts = nil
+		if data, err := n.readBlock(ctx, c, opts, firstTry); !errors.Is(err, errBlockTimeout) {
+			return data, err
 		}
-		return data, err
+		if err := n.confirmInCluster(ctx, c); err != nil {
+			return nil, err
+		}
 	}
-	wait := clusterTimeout
-	if time.Since(time.Unix(0, n.lastMiss.Load())).Abs() < 2*clusterTimeout {
-		wait = clusterShortTimeout
-	}
-	data, err := n.readBlock(ctx, c, nil, wait)
-	// A short timeout proves nothing, so it must not prolong the period of short timeouts.
-	if api.CodeOf(err) == api.CodeNotFound && (wait == clusterTimeout || !errors.Is(err, errBlockTimeout)) {
-		n.lastMiss.Store(time.Now().UnixNano())
+	data, err := n.readBlock(ctx, c, opts, n.quickTimeout)
+	if errors.Is(err, errBlockTimeout) {
+		err = api.Errorf(api.CodeUnavailable, "%s did not read block %s within %s", n.name, c, n.quickTimeout).Because(api.ReasonTimeout)
 	}
 	return data, err
+}
+
+// confirmInCluster returns nil if some peer of an external node that is itself a cluster has a block, and
+// api.CodeNotFound if all deny it.
+func (n *Node) confirmInCluster(ctx context.Context, c cid.Cid) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, n.quickTimeout, api.Errorf(api.CodeUnavailable,
+		"%s did not say within %s whether it has block %s", n.name, n.quickTimeout, c).Because(api.ReasonTimeout))
+	defer cancel()
+	request := n.request("block/stat", []string{c.String()}, options{"offline": true}).Header(kuborpc.MembersHeader, "true")
+	return n.classify(ctx, "block/stat", request.Exec(ctx, new(struct{})))
 }
 
 func (n *Node) loadBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {

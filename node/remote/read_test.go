@@ -13,13 +13,33 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// A short timeout after a miss does not prolong the period of short timeouts.
+// A cluster that is slow to send a block does not lack it, also right after a miss.
 func TestSlowCluster(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	contents := map[string]string{}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body) // otherwise the server does not notice the cancellation
-		<-r.Context().Done()
+		fail := func(message string) {
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(http.StatusInternalServerError)
+			_, _ = fmt.Fprintf(w, `{"Type":"error","Message":%q}`, message)
+		}
+		switch content, stat := contents[r.URL.Query().Get("arg")], path.Base(r.URL.Path) == "stat"; {
+		case content == "refused", content == "absent" && stat:
+			fail("ipld: could not find it")
+		case content == "on a silent peer" && stat:
+			fail("a peer does not answer")
+		case stat:
+			_, _ = io.WriteString(w, `{"Size":4}`)
+		case content == "slow":
+			if backoff.Sleep(r.Context(), 400*time.Millisecond) {
+				_, _ = io.WriteString(w, content)
+			}
+		default:
+			<-r.Context().Done()
+		}
 	}))
 	defer server.Close()
 	n, err := New(Config{URL: server.URL}, nil)
@@ -29,17 +49,21 @@ func TestSlowCluster(t *testing.T) {
 	n.operations.admit()
 	defer n.operations.close()
 	n.transport.cluster.Store(true)
-	before := time.Now().UnixNano()
-	n.lastMiss.Store(before)
-	c, err := cid.V1Builder{Codec: cid.Raw, MhType: 0x12, MhLength: -1}.Sum([]byte("on its way"))
-	if err != nil {
-		t.Fatal(err)
+	tests := []struct {
+		content string
+		want    api.Code
+	}{{"refused", api.CodeNotFound}, {"slow", ""}, {"absent", api.CodeNotFound}, {"on a silent peer", api.CodeUnavailable}}
+	cids := make([]cid.Cid, len(tests))
+	for i, test := range tests {
+		if cids[i], err = (cid.V1Builder{Codec: cid.Raw, MhType: 0x12, MhLength: -1}).Sum([]byte(test.content)); err != nil {
+			t.Fatal(err)
+		}
+		contents[cids[i].String()] = test.content
 	}
-	if _, err := n.LocalBlock(t.Context(), c); api.CodeOf(err) != api.CodeNotFound {
-		t.Errorf("a block that does not come: %v", err)
-	}
-	if n.lastMiss.Load() != before {
-		t.Error("a block that did not come at once counts as another miss")
+	for i, test := range tests {
+		if _, err := n.LocalBlock(t.Context(), cids[i]); api.CodeOf(err) != test.want {
+			t.Errorf("a block that is %s: %v", test.content, err)
+		}
 	}
 }
 

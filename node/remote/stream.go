@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -24,8 +25,8 @@ const searchTimeout = time.Minute
 func (n *Node) Stream(ctx context.Context, _ api.Pin, holders []peer.AddrInfo) contract.Reading {
 	return peerread.LocalFirst(func(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 		b, err := n.loadBlock(ctx, c)
-		if api.CodeOf(err) == api.CodeNotFound {
-			return nil, nil
+		if api.CodeOf(err) == api.CodeNotFound || api.CodeOf(err) == api.CodeUnavailable && !errors.Is(err, api.ErrNodeAway) && ctx.Err() == nil {
+			return nil, nil // the members may have a block of which the node cannot tell
 		}
 		return b, err
 	}, peerread.Waiting(n.config.Elsewhere, sync.OnceValue(func() exchange.Fetcher {

@@ -116,17 +116,9 @@ func TestErasureRebuildsOnExternalNodes(t *testing.T) {
 	})
 	f.waitComplete()
 	f.holderAt(1).kill()
-	// After a miss, a lower cluster gets only 300 ms for a block, which a busy machine can exceed.
-	eventually(t, 2*time.Minute, "the read", func(context.Context) error {
-		got, problem, err := f.alive()[0].ctl(time.Minute, "cat", f.root.String())
-		if strings.Contains(problem, "Code: 503") && strings.HasPrefix(string(f.content), got) {
-			return fmt.Errorf("%w: %s", err, problem)
-		}
-		if got != string(f.content) {
-			t.Errorf("read %d bytes: %v: %s", len(got), err, problem)
-		}
-		return nil
-	})
+	if got, problem, err := f.alive()[0].ctl(time.Minute, "cat", f.root.String()); got != string(f.content) {
+		t.Errorf("read %d bytes: %v: %s", len(got), err, problem)
+	}
 }
 
 func TestErasureCommandNamesLostShards(t *testing.T) {
