@@ -29,8 +29,10 @@ func (s *sink) survey(ctx context.Context, root cid.Cid) (reuse.Finding, error) 
 		return reuse.Finding{}, err
 	}
 	question := reuse.Survey{Root: api.NewCid(root), Namespace: api.CallerOf(ctx).In(), Verify: s.base == nil}
-	if s.base != nil && s.meter == nil { // a namespace pays for the size, which only a full walk gets right
+	if s.base != nil && s.meter == nil {
 		question.Base = s.base.Cid
+	} else if s.base != nil { // a namespace pays for the size, which only a full walk gets right
+		question.Covered = s.base.Cid
 	}
 	var all []*surveyed
 	for _, t := range slices.Clone(s.targets) {

@@ -190,8 +190,8 @@ func (o *openNode) visitLocal(ctx context.Context, w *dag.Walk, c cid.Cid) (bool
 	return o.visitVerified(ctx, w, c)
 }
 
-// visitPinned is visitLocal for a DAG that is already pinned here. It reads no packed leaf. A new pin does read
-// them, because its source may discard the content once the pin is reported.
+// visitPinned is visitLocal for blocks that are already pinned here, or have just been verified. It reads no
+// packed leaf.
 func (o *openNode) visitPinned(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, error) {
 	if c.Type() == cid.DagProtobuf {
 		if size, leaf := o.store.LeafSize(blockrepo.Key(c)); leaf {

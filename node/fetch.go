@@ -112,11 +112,11 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 		progress = func(uint64, uint64) {}
 	}
 	f := &fetch{node: n, open: o, walk: w, root: c, mode: pin.Mode, holders: holders, progress: progress, permit: more, capacity: capacity,
-		tokens: n.limiter.NewReservation(n.isBackground(pin)), blockSize: usualBlockSize, recent: n.now().Sub(pin.Timestamp) < receiverAge}
+		tokens: n.limiter.NewReservation(n.isBackground(pin)), blockSize: usualBlockSize, recent: n.now().Sub(pin.LastRequested()) < receiverAge}
 	defer f.tokens.Close()
 	f.losses = o.store.Disks().Losses()
 	f.sharded = pin.Sharding.Complete() && n.config.Elsewhere != nil
-	f.visitStored = o.visitFor(ctx, pin)
+	f.visitStored = f.visitFor(ctx, pin)
 	f.gateways = n.gatewaysFor(ctx, o, pin).NewReader(pin.Namespace, pin.Mode.MaxDepth() < 0 && !capacity.estimating())
 	if f.sizeLimit, f.maxSize, err = o.sizeLimits(ctx, n.config.PinMost, &pin); err != nil {
 		unprotect(false)
@@ -124,8 +124,8 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 	}
 	if capacity.estimating() {
 		f.skipLeaves(ctx)
-	} else if was != nil && f.sizeLimit == 0 { // a size limit needs the full traversal
-		release, err := f.useBase(ctx, pin.PinUpdate.Cid, *was)
+	} else if was != nil {
+		release, err := f.updateFrom(ctx, pin, *was)
 		if err != nil {
 			unprotect(false)
 			return withCause(ctx, err)
@@ -174,13 +174,16 @@ func (f *fetch) complete(ctx context.Context) error {
 	if err == nil && f.base != nil {
 		err = f.base.reportTotal(ctx, f)
 	}
+	if err == nil && f.hashRest != nil {
+		err = f.hashRest(ctx)
+	}
 	return err
 }
 
 // isBackground reports whether a pin is fetched in the rate limiter's background lane: it has low
 // priority, or it has normal priority and is over a day old, which suggests repair or rebalancing.
 func (n *Node) isBackground(pin api.Pin) bool {
-	return pin.Priority == api.PriorityLow || pin.Priority != api.PriorityHigh && n.now().Sub(pin.Timestamp) > 24*time.Hour
+	return pin.Priority == api.PriorityLow || pin.Priority != api.PriorityHigh && n.now().Sub(pin.LastRequested()) > 24*time.Hour
 }
 
 // now returns the time with which the timestamps of pins are compared.
@@ -189,27 +192,6 @@ func (n *Node) now() time.Time {
 		return time.Now()
 	}
 	return n.config.Wall()
-}
-
-// visitFor returns how the fetch of a pin checks the blocks that are already stored.
-func (o *openNode) visitFor(ctx context.Context, pin api.Pin) visitFunc {
-	if replacesCopies(pin) {
-		return o.visitVerified
-	}
-	if pin.Cid.Type() == cid.Raw { // both visits are the same, and the lookup would slow bulk writes by 5%
-		return o.visitLocal
-	}
-	if pinned, err := o.hasRecord(ctx, pin.Cid.Cid, pin.Mode); err == nil && pinned {
-		return o.visitPinned
-	}
-	return o.visitLocal
-}
-
-// replacesCopies reports whether a pin is being moved or converted to whole copies. Other copies are removed once its
-// fetch ends, so that also hashes the leaves which are already stored: no scrub has read them if they were unpinned.
-func replacesCopies(pin api.Pin) bool {
-	return pin.Sharding != nil && pin.Sharding.State == api.ShardsJoining ||
-		pin.ReplicationFactorMax > 0 && len(pin.Allocations) > pin.ReplicationFactorMax
 }
 
 // sizeLimits returns the size at which fetching pin stops, given the peer's limit, and the pin's
@@ -242,22 +224,24 @@ type fetch struct {
 	progress    func(blocks, bytes uint64)
 	permit      func(context.Context) error // Fetch's more callback; nil once it has been called
 	tokens      *ratelimit.Reservation
-	buffered    *bufferGauge  // of the current session
-	reorder     reorderBuffer // of the current session
-	blockSize   int           // estimated size of the next blocks
-	base        *basePin      // the earlier pin whose shared subtrees are skipped; nil: traverse the entire DAG
-	stalled     bool          // a bitswap session has stalled
-	overflowed  bool          // the last session had no room for a block
-	denied      bool          // every member has denied having the pending blocks, and none has arrived since
-	supplier    peer.ID       // the member that a search has just found, or ""
-	receiver    peer.ID       // the member through which the content was pinned, or ""
-	needOrigins func()        // ends the delay before the origins are dialled
+	buffered    *bufferGauge                // of the current session
+	reorder     reorderBuffer               // of the current session
+	blockSize   int                         // estimated size of the next blocks
+	base        *basePin                    // the earlier pin whose shared subtrees are skipped; nil: traverse the entire DAG
+	hashRest    func(context.Context) error // see updateFrom; nil: the traversal hashes what it must
+	stalled     bool                        // a bitswap session has stalled
+	overflowed  bool                        // the last session had no room for a block
+	denied      bool                        // every member has denied having the pending blocks, and none has arrived since
+	supplier    peer.ID                     // the member that a search has just found, or ""
+	receiver    peer.ID                     // the member through which the content was pinned, or ""
+	needOrigins func()                      // ends the delay before the origins are dialled
 	providers   *providers.Search
 
 	download    *peerfetch.Download
 	prefetching bool            // missing holds the blocks that a downloader has listed, instead of the traversal's
 	ahead       bool            // Prefetch has stored blocks since the traversal last ran
 	prefetched  api.Amount      // those of them that count
+	copied      dag.Recent      // the last blocks that Prefetch has stored
 	uncounted   map[string]bool // by multihash: the missing blocks that the totals may include
 	losses      uint64          // Disks.Losses when the traversal began
 	reached     api.Amount      // the totals when the traversal last resumed

@@ -88,7 +88,9 @@ func (f *fetch) Prefetch(ctx context.Context, from peer.ID, listed []api.Cid, st
 // countPrefetched adds the blocks that Prefetch has stored to the totals. One that replaces a corrupt
 // block may be in them already, and a namespace is charged the highest total.
 func (f *fetch) countPrefetched(stored []blocks.Block) {
+	f.copied.Limit = leafCacheSize
 	for _, b := range stored {
+		f.copied.Visit(b.Cid())
 		if f.ahead = true; !f.uncounted[dag.Key(b.Cid())] {
 			f.prefetched.Blocks++
 			f.prefetched.Bytes += uint64(len(b.RawData()))

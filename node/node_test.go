@@ -263,7 +263,7 @@ func TestTwoNodes(t *testing.T) {
 	}
 }
 
-// Newly written leaves are not read again to look for links, but their presence is still checked.
+// The leaves of a pinned DAG are not read again to look for links, but their presence is still checked.
 func TestLeavesAreReadOnce(t *testing.T) {
 	ctx := testContext(t)
 	a, b := start(t, testConfig(t)), start(t, testConfig(t))
@@ -279,11 +279,11 @@ func TestLeavesAreReadOnce(t *testing.T) {
 		return blockCount, b.Stats().Verified - before
 	}
 	fetch()
+	if err := b.Pin(ctx, []api.Pin{pin}); err != nil {
+		t.Fatal(err)
+	}
 	if count, read := fetch(); count != 21 || read != 1 {
 		t.Errorf("of %d blocks %d were read; want the root of 21", count, read)
-	}
-	if err := b.GC(ctx, nil); err != nil { // keeps what was fetched
-		t.Fatal(err)
 	}
 	var missing cid.Cid
 	for c, err := range b.ops.open.blocks(ctx) {

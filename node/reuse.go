@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -69,15 +70,28 @@ func (n *Node) KeepDAG(ctx context.Context, survey reuse.Survey, progress func(b
 		return reuse.Finding{}, err
 	}
 	defer done()
-	found, err := n.survey(ctx, o, survey, progress)
+	visit := n.visitAddedAt(o, time.Now())
+	if survey.Verify {
+		visit = o.visitVerified
+	}
+	var whole reuse.Finding
+	if survey.Covered.Defined() { // one walk counts everything, and a second hashes the rest
+		if whole, err = n.survey(ctx, o, survey, o.visitPinned, progress); err != nil || !whole.Complete() {
+			return whole, withCause(ctx, err)
+		}
+		report := progress
+		survey.Base, progress = survey.Covered, func(uint64) error { return report(whole.Bytes) }
+	}
+	found, err := n.survey(ctx, o, survey, visit, progress)
 	if errors.Is(err, dag.ErrBase) {
 		survey.Base = api.Cid{}
-		found, err = n.survey(ctx, o, survey, progress)
+		found, err = n.survey(ctx, o, survey, visit, progress)
 	}
+	found.Bytes = max(found.Bytes, whole.Bytes)
 	return found, withCause(ctx, err)
 }
 
-func (n *Node) survey(ctx context.Context, o *openNode, survey reuse.Survey, progress func(uint64) error) (reuse.Finding, error) {
+func (n *Node) survey(ctx context.Context, o *openNode, survey reuse.Survey, visit visitFunc, progress func(uint64) error) (reuse.Finding, error) {
 	w, err := dag.NewWalk(survey.Root.Cid, -1)
 	if err != nil {
 		return reuse.Finding{}, err
@@ -90,20 +104,19 @@ func (n *Node) survey(ctx context.Context, o *openNode, survey reuse.Survey, pro
 	if err := o.awaitRemovals(ctx); err != nil {
 		return reuse.Finding{}, err
 	}
-	update := &fetch{node: n, open: o, walk: w}
+	var base *basePin
 	if survey.Base.Defined() {
-		release, err := update.useBase(ctx, survey.Base.Cid, api.Amount{})
-		if err != nil {
+		var release func()
+		if base, release, err = n.openBase(ctx, o, survey.Base.Cid, api.Amount{}); err != nil {
 			return reuse.Finding{}, err
 		}
 		defer release()
 	}
-	visit := o.visitLocal
-	if survey.Verify {
-		visit = o.visitVerified
+	if base != nil {
+		w.SetBase(base.dag)
 	}
 	found, err := reuse.Walk(ctx, w, visit, progress)
-	if _, corruptFound, _ := o.corrupt.Counts(); err == nil && update.base != nil && corruptFound != update.base.corruptFound {
+	if _, corruptFound, _ := o.corrupt.Counts(); err == nil && base != nil && corruptFound != base.corruptFound {
 		return reuse.Finding{}, dag.ErrBase
 	}
 	return found, cmp.Or(err, w.Err())

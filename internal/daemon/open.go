@@ -448,7 +448,6 @@ func (d *Daemon) initGC() {
 			View:       d.monitor.View,
 			Collecting: func() bool { return d.cluster.Collecting() > 0 },
 			Completed:  d.completedGCs,
-			Now:        d.now,
 			Members:    d.reusePeers(),
 			Saved:      gc.HorizonFile{FS: d.seams.FS, Path: filepath.Join(d.opts.Dir, datadir.HorizonFile)},
 			Logger:     d.loggerFor("gc"),

@@ -96,8 +96,10 @@ var errAbandoned = errors.New("the caller has abandoned the survey")
 // Survey yields the progress of Keeper.KeepDAG and then its result.
 func (s Server) Survey(ctx context.Context, survey Survey) iter.Seq2[Finding, error] {
 	return func(yield func(Finding, error) bool) {
-		if survey.Base.Defined() && !s.Pinned(survey.Base.Cid) {
-			survey.Base = api.Cid{}
+		for _, pin := range []*api.Cid{&survey.Base, &survey.Covered} {
+			if pin.Defined() && !s.Pinned(pin.Cid) {
+				*pin = api.Cid{}
+			}
 		}
 		wanted := true
 		found, err := s.keeper().KeepDAG(writeowner.Join(ctx, survey.Lease), survey, func(bytes uint64) error {

@@ -24,7 +24,9 @@ type Survey struct {
 	Namespace string // pays for the memory of the walk
 	// Base, if defined, is a pin whose subtrees need no walk if the peer has it. Finding.Bytes omits them.
 	Base api.Cid
-	// Verify asks to hash every block. Otherwise leaves need only be present, as for a pin.
+	// Covered is like Base, but its subtrees are walked and counted, without being hashed. Earlier releases ignore it.
+	Covered api.Cid
+	// Verify asks to hash every block. Otherwise those that a running add has written need only be present, as for a pin.
 	Verify bool
 	// Lease protects the DAG; see Peer. Earlier releases neither send nor read it.
 	Lease writeowner.ID

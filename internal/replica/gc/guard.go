@@ -56,7 +56,6 @@ type GuardDeps struct {
 	Collecting func() bool
 	// Completed counts this peer's completed GC runs. If it is nil, every run counts as completed.
 	Completed func() uint64
-	Now       func() time.Time // the clock that the cluster agrees on; nil means the local one
 	Saved     HorizonFile
 	Logger    *slog.Logger
 
@@ -91,9 +90,6 @@ type deferral struct {
 // NewGuard returns a Guard, which keeps GC from deleting unpinned content that an incomplete pin
 // may link to; Run starts it.
 func NewGuard(deps GuardDeps) *Guard {
-	if deps.Now == nil {
-		deps.Now = time.Now
-	}
 	return &Guard{deps: deps, absence: newAbsence(), polling: make(chan struct{}, 1), incomplete: incomplete{pinset: deps.Pinset}}
 }
 
@@ -306,7 +302,7 @@ func (g *Guard) refresh(ctx context.Context, towards uint64) (target uint64, err
 		return 0, err
 	}
 	checker := newStallChecker(g.absence, g.deps.View(), g.deps.Tracker)
-	if checker.now, checker.short = g.deps.Now(), g.short(ctx); g.deps.forAllPeers {
+	if checker.short = g.short(ctx); g.deps.forAllPeers {
 		checker.full = func() bool { return true }
 	}
 	scanned := false
@@ -425,7 +421,7 @@ func (g *Guard) poll(ctx context.Context, checker *stallChecker, cids []cid.Cid,
 	return tooMany
 }
 
-// statuses queries other peers only for pins that are new or incomplete here. A single-block pin counts as
+// statuses queries other peers only for pins that are incomplete here. A single-block pin counts as
 // complete, because Roots keeps the root of every pin (INV-SOURCE); that does not hold for a node
 // that keeps only its own pins. A pin in the state sharded counts too, because each shard is tracked
 // itself, and so does one in another state whose shards are readable.
@@ -437,11 +433,9 @@ func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]copies
 			infos[pin.Cid.Cid] = asComplete()
 		}
 	}
-	ask, now := statusquery.Over(g.deps.Cluster), g.deps.Now()
-	for i, holdings := range []func(context.Context, ...api.Pin) []api.GlobalPinInfo{ask.LocalHoldings, ask.Holdings} {
-		pins = slices.DeleteFunc(slices.Clone(pins), func(pin api.Pin) bool {
-			return infos[pin.Cid.Cid].HasCopy() && (i == 0 || !isNew(pin, now))
-		})
+	ask := statusquery.Over(g.deps.Cluster)
+	for _, holdings := range []func(context.Context, ...api.Pin) []api.GlobalPinInfo{ask.LocalHoldings, ask.Holdings} {
+		pins = slices.DeleteFunc(slices.Clone(pins), func(pin api.Pin) bool { return infos[pin.Cid.Cid].HasCopy() })
 		for _, info := range holdings(ctx, pins...) {
 			infos[info.Cid.Cid] = copies.In(info)
 		}

@@ -16,7 +16,6 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -468,15 +467,4 @@ func TestStalledOn(t *testing.T) {
 			}
 		}
 	})
-}
-
-// A local clock that is days ahead does not end the wait for a second copy.
-func TestSecondCopyIsAwaitedByTheAgreedClock(t *testing.T) {
-	accepted := time.Now().Add(-2 * newPinAge)
-	reports := copies.In(api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"a": {Status: api.StatusPinned}, "b": {Status: api.StatusPinning}}})
-	for now, want := range map[time.Time]bool{accepted.Add(time.Hour): true, time.Now(): false} {
-		if got := awaitsSecondCopy(&stallChecker{now: now}, api.Pin{Timestamp: accepted}, reports); got != want {
-			t.Errorf("%s after the pin: got %t", now.Sub(accepted), got)
-		}
-	}
 }

@@ -3,7 +3,6 @@ package gc
 import (
 	"fmt"
 	"math"
-	"time"
 
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -18,7 +17,6 @@ import (
 // Limits on the pins and unpinned roots that a Guard tracks, at about 150 bytes per pin or shard and 100 per root.
 const (
 	maxPending  = 250_000   // above this, GC is deferred
-	maxWithCopy = 50_000    // above this many pending pins, further ones do not wait for their second copy
 	maxStalled  = 65_536    // further stalled pins are forgotten until they change
 	maxUnpinned = 1_000_000 // above this, the tracked state is discarded and rebuilt by a scan
 	maxShards   = 250_000   // the pins of further shards are not remembered
@@ -42,8 +40,7 @@ type incomplete struct {
 	self   peer.ID
 }
 
-// entry is a pin without a complete copy, or one that awaits its second. It is pending, and so delays GC, unless its
-// fetch has stalled.
+// entry is a pin without a complete copy. It is pending, and so delays GC, unless its fetch has stalled.
 type entry struct {
 	floor    uint64 // it may depend on anything unpinned after this log index
 	revision uint64
@@ -160,7 +157,7 @@ func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[ci
 			continue
 		}
 		in.forget(c)
-		if infos[c].HasCopy() && (len(in.pins)-in.stalled >= maxWithCopy || !awaitsSecondCopy(checker, pin, infos[c])) {
+		if infos[c].HasCopy() {
 			continue
 		}
 		e.unlinked = layout.Of(pin).MayNeedUnlinkedBlocks()
@@ -176,18 +173,6 @@ func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[ci
 		return api.Errorf(api.CodeUnavailable, "more than %d pins are still being fetched and may need unpinned blocks; try again later", maxPending)
 	}
 	return nil
-}
-
-// newPinAge limits the wait for a second copy to new pins, so that a repair of many old ones does not defer GC.
-const newPinAge = 24 * time.Hour
-
-func isNew(pin api.Pin, now time.Time) bool { return now.Sub(pin.Timestamp) < newPinAge }
-
-// awaitsSecondCopy reports whether a new pin has one copy and is getting another. A holder does not hash the blocks
-// that it already had, so the first copy may be corrupt, and the second then needs the unpinned content.
-func awaitsSecondCopy(checker *stallChecker, pin api.Pin, reports copies.Reports) bool {
-	return reports.Complete == 1 && isNew(pin, checker.now) &&
-		(reports.Fetching+reports.Waiting+reports.Failed > 0 || checker.silentHolderMayLack(pin, reports))
 }
 
 // advance raises the horizon, the log index up to which unpinned content may be deleted, as far as

@@ -1,7 +1,6 @@
 package gc
 
 import (
-	"strconv"
 	"testing"
 	"time"
 
@@ -11,18 +10,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
-func TestBacklogOfSecondCopiesStaysWithinTheLimit(t *testing.T) {
+// The first holder has hashed its copy, so the second can fetch every block from there.
+func TestSecondCopyDoesNotDeferGC(t *testing.T) {
 	reports := copies.In(api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"a": {Status: api.StatusPinned}, "b": {Status: api.StatusPinning}}})
-	in := incomplete{pins: map[cid.Cid]*entry{}}
-	for i := range maxPending + 1 {
-		c := cid.NewCidV1(cid.DagProtobuf, []byte(strconv.Itoa(i)))
-		in.pins[c] = &entry{}
-		pins := []api.Pin{{Cid: api.NewCid(c), Timestamp: time.Now()}}
-		if err := in.record(&stallChecker{}, pins, map[cid.Cid]copies.Reports{c: reports}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if pending := len(in.pins) - in.stalled; pending != maxWithCopy {
-		t.Errorf("%d pins are pending", pending)
+	pin := api.Pin{Cid: cidOf("new"), Timestamp: time.Now()}
+	in := incomplete{pins: map[cid.Cid]*entry{pin.Cid.Cid: {}}}
+	if err := in.record(&stallChecker{}, []api.Pin{pin}, map[cid.Cid]copies.Reports{pin.Cid.Cid: reports}); err != nil || len(in.pins) > 0 {
+		t.Errorf("%d pins are pending: %v", len(in.pins), err)
 	}
 }

@@ -50,7 +50,6 @@ func (a *absence) sample(views []api.PeerView) (allUp time.Duration) {
 // stallChecker decides whether incomplete pins have stalled, from one snapshot of the cluster.
 type stallChecker struct {
 	views map[string]api.PeerView // by peer ID as text
-	now   time.Time               // by the agreed clock
 	allUp time.Duration
 	full  func() bool // a local pin waits for space that only GC can free
 
@@ -82,15 +81,14 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 	var working, unknown string
 	var blocks uint64
 	e.failed = false
-	if (copies.Summary{Reports: reports, Pin: pin}).Oversized() || j.unplaced[pin.Cid.Cid] ||
-		j.short && (reports.HasCopy() || j.rootless[pin.Cid.Cid]) {
+	if (copies.Summary{Reports: reports, Pin: pin}).Oversized() || j.unplaced[pin.Cid.Cid] || j.short && j.rootless[pin.Cid.Cid] {
 		e.stalled = true
 		return
 	}
 	answered, returning, active, builder := false, false, false, layout.Of(pin).Builder(reports)
 	for _, holder := range reports.Holders() {
 		status, view := holder.PinInfoShort, j.views[holder.Peer]
-		if holder.State() == copies.Releasing || holder.Complete() {
+		if holder.State() == copies.Releasing {
 			continue
 		}
 		if blocks = max(blocks, status.Blocks); holder.State() == copies.Unreachable {
@@ -104,7 +102,7 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 			if status.AttemptCount < unplacedAttempts && status.NextAttempt != nil {
 				working, active = "waiting for space or peers for its shards on "+status.PeerName, true
 			}
-		case !j.stalledOn(view, status, e) || j.failedBeforeCopy(view, status, reports):
+		case !j.stalledOn(view, status, e):
 			working = status.Status.String() + " on " + status.PeerName
 			active = active || status.Status != api.StatusPinError
 		}
@@ -145,19 +143,6 @@ func (j *stallChecker) stalledOn(holder api.PeerView, status api.PinInfoShort, b
 	return j.searching(holder, status)
 }
 
-// failedBeforeCopy reports whether a holder will retry an attempt that may have asked the members before one of them
-// had its complete copy. Its failure then says nothing about the content.
-func (j *stallChecker) failedBeforeCopy(holder api.PeerView, status api.PinInfoShort, reports copies.Reports) bool {
-	if status.Status != api.StatusPinError || status.NextAttempt == nil || status.ErrorCode != api.CodeUnavailable {
-		return false
-	}
-	asked := ageOf(holder, status)
-	if status.Blocks == 0 {
-		asked += fairAttempt
-	}
-	return reports.Any(func(h copies.Holder) bool { return h.Complete() && ageOf(j.views[h.Peer], h.PinInfoShort) < asked })
-}
-
 // advances reports whether an attempt is running and has lately begun or counted a block. A retry counts the local
 // blocks again, so a pin that has stalled must also get further than before.
 func advances(holder api.PeerView, status api.PinInfoShort, before *entry) bool {
@@ -174,37 +159,6 @@ func (j *stallChecker) searching(holder api.PeerView, status api.PinInfoShort) b
 	received := status.LastBlockAt != nil && !status.LastBlockAt.Before(status.Timestamp)
 	return status.Status == api.StatusPinning && !received && ageOf(holder, status) >= retryGrace && j.allUp >= fairAttempt &&
 		!slices.ContainsFunc(holder.Report.Conditions, func(c api.Condition) bool { return c.Name == api.AlertLink })
-}
-
-// silentHolderMayLack reports whether a holder does not answer, and its last report does not show that it had
-// finished a pin. The second copy is then still to be made, by that holder or by repair.
-func (j *stallChecker) silentHolderMayLack(pin api.Pin, reports copies.Reports) bool {
-	began := pin.Timestamp
-	for _, h := range reports.Holders() {
-		copied := j.now.Add(-ageOf(j.views[h.Peer], h.PinInfoShort))
-		if h.Complete() && copied.Before(began) { // a later request has only changed its options
-			began = copied
-		}
-	}
-	return reports.Any(func(h copies.Holder) bool {
-		last := j.views[h.Peer].Report
-		switch {
-		case h.State() != copies.Unreachable:
-			return false
-		case last.PinQueue > 0 || last.Workload != nil && last.Workload.Failed > 0:
-			return true
-		case j.silentSince(h.Peer, pin.Timestamp): // it cannot have seen this revision
-			return j.silentSince(h.Peer, began)
-		}
-		return *cmp.Or(last.Looked, &last.Applied) < pin.Revision
-	})
-}
-
-// silentSince reports whether the last report of a member is older than an agreed time. Either sign counts, because
-// the member's clock may be ahead, and the view may be a few seconds old.
-func (j *stallChecker) silentSince(member string, at time.Time) bool {
-	view := j.views[member]
-	return view.Silent > j.now.Sub(at) || !view.Report.Wall.IsZero() && view.Report.Wall.Before(at)
 }
 
 func ageOf(holder api.PeerView, status api.PinInfoShort) time.Duration {

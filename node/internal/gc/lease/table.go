@@ -36,8 +36,8 @@ type Table struct {
 }
 
 type lease struct {
-	owner          writeowner.Owner
-	begun, expires time.Time
+	owner        writeowner.Owner
+	begun, ended time.Time
 
 	hashes []uint64
 	filter bloom.Set
@@ -61,7 +61,7 @@ func (t *Table) Begin(ctx context.Context) (end func()) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		if t.open = without(t.open, l); len(l.hashes)+len(l.roots) > 0 {
-			l.expires, t.ended = time.Now().Add(t.linger), append(t.ended, l)
+			l.ended, t.ended = time.Now(), append(t.ended, l)
 			time.AfterFunc(t.linger, t.expire)
 		}
 	})
@@ -75,7 +75,7 @@ func without(leases []*lease, l *lease) []*lease {
 func (t *Table) expire() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for ; len(t.ended) > 0 && !time.Now().Before(t.ended[0].expires); t.ended = t.ended[1:] {
+	for ; len(t.ended) > 0 && time.Since(t.ended[0].ended) >= t.linger; t.ended = t.ended[1:] {
 		t.drop(t.ended[0])
 		t.ended[0] = nil
 	}
@@ -156,13 +156,34 @@ func (t *Table) Holder(key string) (name string, held bool) {
 	return "", false
 }
 
+// HeldAt reports whether a block belongs to a lease that was open at a given time, and has not expired. In a lease of
+// more than maxExact blocks, false positives are as rare as those of its filter.
+func (t *Table) HeldAt(key string, at time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if slices.ContainsFunc(t.exact[maphash.String(t.seed, key)], func(l *lease) bool { return l.openAt(at) }) {
+		return true
+	}
+	for l := range t.large {
+		if l.openAt(at) && l.filter.IsComplete() && l.filter.May(key) {
+			return true
+		}
+	}
+	return false
+}
+
+// openAt allows a twentieth of the lease's duration after its end, because at may come from another peer's clock.
+func (l *lease) openAt(at time.Time) bool {
+	return !at.Before(l.begun) && (l.ended.IsZero() || at.Sub(l.ended) <= l.ended.Sub(l.begun)/20)
+}
+
 // AwaitExpiry waits until the leases that have ended have expired, so that content that is added, unpinned and
 // collected in quick succession is removed. It does not wait on a busy peer, where a new lease is open.
 func (t *Table) AwaitExpiry(ctx context.Context) error {
 	t.mu.Lock()
 	var wait time.Duration
 	if len(t.ended) > 0 {
-		wait = time.Until(t.ended[len(t.ended)-1].expires)
+		wait = t.linger - time.Since(t.ended[len(t.ended)-1].ended)
 	}
 	if len(t.open) > 0 && time.Since(t.open[len(t.open)-1].begun) < t.linger {
 		wait = 0
