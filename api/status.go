@@ -154,6 +154,9 @@ type PinInfoShort struct {
 	// Shards is the number of the pin's shards that are allocated to the peer. A peer that has shards but not the
 	// root has the status remote.
 	Shards uint64 `json:"shards,omitempty"`
+	// Checking means that the peer is still hashing its copy or its shards, after a request to recover the pin or
+	// after a repair.
+	Checking bool `json:"checking,omitempty"`
 
 	// Shallow lists the peer's copies for the claims that are not recursive, shallowest first. Like Shared,
 	// it is sent only between peers, because it reveals the claims of other namespaces.
@@ -178,15 +181,20 @@ func (p PinInfoShort) Trusted() TrackerStatus {
 	return p.Status
 }
 
-// UnmarshalJSON decodes the status, parsing addresses as multiaddrs.
+// UnmarshalJSON decodes the status, parsing addresses as multiaddrs. A copy that GET /pins/{cid} marks as complete
+// is pinned, although the response holds that status back from IPFS Cluster's clients.
 func (p *PinInfoShort) UnmarshalJSON(data []byte) error {
 	type plain PinInfoShort
 	aux := struct {
 		*plain
 		IPFSAddresses []string `json:"ipfs_peer_addresses"`
+		Complete      bool     `json:"complete"`
 	}{plain: (*plain)(p)}
 	if err := json.Unmarshal(data, &aux); err != nil {
 		return err
+	}
+	if aux.Complete {
+		p.Status = StatusPinned
 	}
 	addrs, err := parseAddrs(aux.IPFSAddresses)
 	p.IPFSAddresses = addrs

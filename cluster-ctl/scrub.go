@@ -20,7 +20,8 @@ func scrubCommand(p *program) *cli.Command {
 				"starts from the first pin and runs as fast as scrub.bytes_per_second allows. If a scrub was paused midway, it " +
 				"resumes instead, at its earlier speed.\n\n" +
 				"Corrupt or missing blocks are fetched from other peers. If no peer has a block, the alert \"unmended\" is raised and " +
-				"the pin's status shows the error. With a CID, only that pin is checked, as with 'cluster-ctl recover CID'.",
+				"the pin's status shows the error. With a CID, only that pin is checked. The command then waits until its holders " +
+				"have hashed every block, and fails unless all copies are intact or have been repaired.",
 			Flags: []cli.Flag{of, pinNameFlag()},
 			Action: func(c *cli.Context) error {
 				if !namesPin(c) {
@@ -29,7 +30,7 @@ func scrubCommand(p *program) *cli.Command {
 				if c.IsSet("peer") {
 					return errCidAndPeer()
 				}
-				return p.recoverOne(c, false)
+				return p.scrubOne(c)
 			},
 		},
 		p.withCSV(&cli.Command{

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 func statusCommand(p *program) *cli.Command {
@@ -80,7 +81,7 @@ func recoverCommand(p *program) *cli.Command {
 		Usage:     "Retry failed pins, and check that content is complete",
 		ArgsUsage: "[CID]",
 		Description: "Failed pins are retried automatically, with backoff. This command retries them immediately: one CID, or all failed " +
-			"pins.\n\nIf the CID is already pinned, its holders check every block and fetch the missing ones.\n\n" +
+			"pins.\n\nIf the CID is already pinned, its holders check every block and fetch the missing ones. The command waits for that check.\n\n" +
 			"Without a CID, it also starts a scrub of all pins in the background. In a namespace other than the default one, or " +
 			"without the scope admin, it only retries the failed pins of that namespace.",
 		Flags: []cli.Flag{p.localFlag("run only on the contacted peer"), pinNameFlag()},
@@ -101,5 +102,8 @@ func (p *program) recoverOne(c *cli.Context, local bool) error {
 	}
 	info, err := p.cluster.Recover(c.Context, cid, local)
 	noteOthers(&p.Screen, info.OtherNamespaces)
+	if err == nil {
+		info, err = p.awaitChecks(c.Context, info, local, func(copies.Reports) bool { return false })
+	}
 	return printWith(&p.Screen, info, err, show.OneStatus)
 }

@@ -12,7 +12,8 @@ import (
 
 // Recover retries a failed CID at once, ahead of other pins and with its attempt count reset. For a
 // pinned CID it verifies the blocks and requeues the pin if any is missing; a check that takes more
-// than two seconds continues in the background. It reports whether there was anything to recover.
+// than two seconds continues in the background, while the status has Checking. It reports whether
+// there was anything to recover.
 func (t *Tracker) Recover(c cid.Cid) (bool, error) {
 	key := c.KeyString()
 	if !t.reconciler.pinsetLags() { // while the pinset lags, records must not change (rule T3 in DESIGN.md)

@@ -42,6 +42,7 @@ func (t *Tracker) readStatuses(read func() ([]store.Entry, error)) ([]api.PinInf
 		return nil, err
 	}
 	t.fetcher.outage.annotate(infos)
+	t.scrubber.Annotate(infos)
 	t.fetcher.shallow.requestSizes(infos)
 	t.recounter.request(infos)
 	err = t.reconciler.syncCompleted(infos) // it needs the ticks

@@ -185,6 +185,10 @@ func (e *encoder) pin(p api.Pin) {
 	if p.AsksNew() {
 		e.newOptions(p.PinOptions)
 	}
+	if len(p.Prefer) > 0 {
+		e.raw(`,"prefer":`)
+		e.peerList(p.Prefer)
+	}
 	e.raw(`,"cid":`)
 	e.cid(p.Cid)
 	e.raw(`,"type":`)
@@ -369,6 +373,9 @@ func (e *encoder) peerStatus(id string, p api.PinInfoShort) {
 	if p.Shards != 0 {
 		e.raw(`,"shards":`)
 		e.unsigned(p.Shards)
+	}
+	if p.Checking {
+		e.raw(`,"checking":true`)
 	}
 	e.buf = append(e.buf, '}')
 }

@@ -115,9 +115,9 @@ func (g generator) pin() api.Pin {
 	ids := pick(g, nil, []peer.ID{}, []peer.ID{g.peer(), g.peer()})
 	reference := g.cid()
 	pin := api.Pin{MaxDepth: g.IntN(2), PinOptions: api.PinOptions{ReplicationFactorMin: g.IntN(4) - 1, ReplicationFactorMax: g.IntN(4) - 1, Name: g.text(),
-		Mode: pick(g, "", api.ModeDirect, api.ModeRecursive), ShardSize: g.Uint64(), UserAllocations: ids, ExpireAt: g.time(),
+		Mode: pick(g, "", api.ModeDirect, api.ModeRecursive), ShardSize: g.Uint64(), UserAllocations: ids, Prefer: ids, ExpireAt: g.time(),
 		Metadata: g.metadata(), PinUpdate: g.cid(), Origins: g.addrs()},
-		Cid: g.cid(), Type: api.TypeData, Allocations: ids, Timestamp: g.time(), Reference: pick(g, nil, &reference), Revision: uint64(g.IntN(2)),
+		Cid: g.cid(), Type: api.TypeData, Allocations: ids, Timestamp: g.time(), Renewed: g.time(), Reference: pick(g, nil, &reference), Revision: uint64(g.IntN(2)),
 		Inherited: api.Inherited{Replication: g.IntN(2) == 0}}
 	for _, option := range api.Options {
 		if option.Since > 0 && g.IntN(2) == 0 {
@@ -138,7 +138,7 @@ func (g generator) status() api.GlobalPinInfo {
 		out.PeerMap[g.peer().String()] = api.PinInfoShort{PeerName: g.text(), IPFS: pick(g, "", g.peer()), IPFSAddresses: g.addrs(),
 			Status: api.TrackerStatus(g.IntN(1 << 13)), Timestamp: at, Error: g.text(), AttemptCount: g.IntN(3), PriorityPin: g.IntN(2) == 0, ErrorCode: pick(g, "", api.CodeNoSpace), Reason: pick(g, "", api.ReasonDiskFull),
 			Blocks: uint64(g.IntN(2)), Bytes: uint64(g.IntN(2)), NextAttempt: pick(g, nil, &at), LastBlockAt: pick(g, nil, &at), UnprovenSince: pick(g, nil, &at),
-			Shallow: pick(g, nil, []api.ShallowCopy{{Mode: api.ModeDirect}}), Shared: pick(g, false, true), Recounting: pick(g, false, true),
+			Shallow: pick(g, nil, []api.ShallowCopy{{Mode: api.ModeDirect}}), Shared: pick(g, false, true), Recounting: pick(g, false, true), Checking: pick(g, false, true),
 			Shards: uint64(g.IntN(2)), CompletedFor: pick(g, nil, []string{"claim"}), Limit: pick(g, 0, api.LimitOfPin)}
 	}
 	return out

@@ -16,6 +16,8 @@ type Reports struct {
 	Complete, Unproven, Fetching, Waiting, Failed, Unreachable, Releasing int
 	// Remote is the number of listed peers that are not holders.
 	Remote int
+	// Checking is the number of peers that are still hashing their copy or their shards.
+	Checking int
 
 	Size          uint64 // bytes of the largest complete copy; 0 if there is none
 	Blocks, Bytes uint64 // the most that any holder reports, complete or not
@@ -27,6 +29,9 @@ type Reports struct {
 func In(info api.GlobalPinInfo) Reports {
 	r := Reports{info: info}
 	for _, report := range info.PeerMap {
+		if report.Checking {
+			r.Checking++
+		}
 		switch StateOf(report) {
 		case Remote:
 			r.Remote++
@@ -157,6 +162,14 @@ func (r Reports) Joining() bool {
 // AwaitsReplica reports whether a replicated shard lacks a copy for which no peer has been chosen yet.
 func (r Reports) AwaitsReplica() bool {
 	return r.OnlyInShards() && r.info.Sharding.Erasure == "" && r.Waiting > 0
+}
+
+// PeersForTwoCopies returns over how many peers the pin's form must be spread to survive the loss of one.
+func (r Reports) PeersForTwoCopies() int {
+	if r.OnlyInShards() && r.info.Sharding.Erasure != "" {
+		return r.info.Sharding.Erasure.Data() + 1
+	}
+	return 2
 }
 
 // ShardsReadable reports whether every block is known to be in a shard, or to be decodable.

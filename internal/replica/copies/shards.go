@@ -20,17 +20,18 @@ const maxWorst = 5
 type Shards struct {
 	Minimum int // the pin's minimum replication factor; intact stripes that meet it leave nothing to wait for
 
-	status  api.ShardStatus
-	whole   Reports            // of the holders that keep whole copies
-	fewest  int                // fewest peers whose failure makes a block unreadable in both forms
-	weakest Summary            // the shard with the fewest complete copies
-	stripe  Stripe             // in a coded layout, the stripe with the fewest complete shards
-	peers   map[peer.ID]uint64 // the shards of each
+	status   api.ShardStatus
+	whole    Reports            // of the holders that keep whole copies
+	fewest   int                // fewest peers whose failure makes a block unreadable in both forms
+	weakest  Summary            // the shard with the fewest complete copies
+	stripe   Stripe             // in a coded layout, the stripe with the fewest complete shards
+	peers    map[peer.ID]uint64 // the shards of each
+	checking map[peer.ID]bool   // the peers that are hashing a shard
 }
 
 // NewShards returns an empty summary. info has the reports of the pin's own holders, and must not be modified afterwards.
 func NewShards(sharding api.Sharding, info api.GlobalPinInfo) *Shards {
-	s := &Shards{status: api.ShardStatus{Sharding: sharding}, fewest: math.MaxInt, peers: map[peer.ID]uint64{}}
+	s := &Shards{status: api.ShardStatus{Sharding: sharding}, fewest: math.MaxInt, peers: map[peer.ID]uint64{}, checking: map[peer.ID]bool{}}
 	if sharding.State == api.ShardsSplitting || sharding.State == api.ShardsJoining {
 		s.whole = In(info)
 	}
@@ -53,6 +54,9 @@ func (s *Shards) addHolders(shard Summary) (sources int) {
 	for _, id := range shard.Pin.Allocations {
 		if s.peers[id]++; shard.Holder(id).Complete() && !s.whole.Holder(id).Complete() {
 			sources++
+		}
+		if shard.Checking > 0 && shard.Holder(id).Checking {
+			s.checking[id] = true
 		}
 	}
 	return sources
@@ -148,12 +152,12 @@ func (s *Shards) Apply(info api.GlobalPinInfo) api.GlobalPinInfo {
 	return info
 }
 
-// countPerPeer records in the reports of info how many shards each peer has.
+// countPerPeer records in the reports of info how many shards each peer has, and whether it is hashing them.
 func (s *Shards) countPerPeer(info api.GlobalPinInfo) {
 	for id, count := range s.peers {
 		name := id.String()
 		if report, listed := info.PeerMap[name]; listed {
-			report.Shards = count
+			report.Shards, report.Checking = count, report.Checking || s.checking[id]
 			info.PeerMap[name] = report
 		}
 	}

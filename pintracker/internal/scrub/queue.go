@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 // request is a check of one pin that a caller waits for.
@@ -24,10 +26,13 @@ type checkQueue struct {
 	background []string          // keys of pins that were requested again, repaired or partly checked; oldest first
 	positions  map[string]uint64 // blocks already read, for each pin in background
 	current    *pendingCheck     // background check in progress, or nil
+	serving    string            // key of the request in progress, or ""
+	awaited    map[string]bool   // the pins with a check whose verdict a user may be waiting for
 }
 
 func newCheckQueue() checkQueue {
-	return checkQueue{requestAdded: make(chan struct{}, 1), backgroundAdded: make(chan struct{}, 1), positions: map[string]uint64{}}
+	return checkQueue{requestAdded: make(chan struct{}, 1), backgroundAdded: make(chan struct{}, 1), positions: map[string]uint64{},
+		awaited: map[string]bool{}}
 }
 
 // addBackground queues a background check that starts after from blocks. It reports false if the
@@ -56,7 +61,7 @@ func (q *checkQueue) addRequest(key string, timeout time.Duration) *request {
 		return q.requests[i]
 	}
 	req := &request{key: key, timeout: timeout, done: make(chan struct{})}
-	q.requests = append(q.requests, req)
+	q.requests, q.awaited[key] = append(q.requests, req), true
 	wake(q.requestAdded)
 	return req
 }
@@ -68,8 +73,42 @@ func (q *checkQueue) nextRequest() *request {
 		return nil
 	}
 	req := q.requests[0]
-	q.requests = q.requests[1:]
+	q.requests, q.serving = q.requests[1:], req.key
 	return req
+}
+
+func (q *checkQueue) endRequest() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	key := q.serving
+	q.serving = ""
+	q.forgetIfChecked(key)
+}
+
+// markAwaited makes the pending checks of a pin show in its status.
+func (q *checkQueue) markAwaited(key string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.awaited[key] = true
+	q.forgetIfChecked(key)
+}
+
+// forgetIfChecked removes a pin from awaited unless it has a further check. q.mu must be held.
+func (q *checkQueue) forgetIfChecked(key string) {
+	_, queued := q.positions[key]
+	if !queued && q.serving != key && (q.current == nil || string(q.current.Key) != key) &&
+		!slices.ContainsFunc(q.requests, func(req *request) bool { return req.key == key }) {
+		delete(q.awaited, key)
+	}
+}
+
+// Annotate sets Checking for the pinned CIDs whose check by Verify, or after a repair, has not ended.
+func (s *Scrubber) Annotate(infos []api.PinInfo) {
+	s.queue.mu.Lock()
+	defer s.queue.mu.Unlock()
+	for i := range infos {
+		infos[i].Checking = infos[i].Status == api.StatusPinned && s.queue.awaited[infos[i].Cid.KeyString()]
+	}
 }
 
 // nextBackground dequeues a background check and makes it the current one.
@@ -97,8 +136,10 @@ func (q *checkQueue) advance(blocks int) {
 func (q *checkQueue) endCurrent() (from uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	from, q.current = q.current.From, nil
-	return from
+	ended := q.current
+	q.current = nil
+	q.forgetIfChecked(string(ended.Key))
+	return ended.From
 }
 
 // pending returns all background checks, including the current one.

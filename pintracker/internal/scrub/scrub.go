@@ -137,6 +137,7 @@ func (s *Scrubber) Repeated(key string) {
 func (s *Scrubber) Repaired(key string) {
 	if from, useful := s.holes.resumeAt(key); useful {
 		s.checkLater(key, from)
+		s.queue.markAwaited(key)
 	}
 }
 
@@ -144,7 +145,7 @@ func (s *Scrubber) Repaired(key string) {
 func (s *Scrubber) RequestFull() { wake(s.fullRequested) }
 
 // Verify checks a pin ahead of others and reports whether it is incomplete. After timeout it
-// returns false, and the check continues in the background.
+// returns false, and the check continues in the background; see Annotate.
 func (s *Scrubber) Verify(key string, timeout time.Duration) (lost bool, err error) {
 	req := s.queue.addRequest(key, timeout)
 	timer := time.NewTimer(timeout)
@@ -166,6 +167,7 @@ func (s *Scrubber) runRequests(ctx context.Context) error {
 			continue
 		}
 		err := s.serve(ctx, req)
+		s.queue.endRequest()
 		close(req.done)
 		if err != nil {
 			return err
