@@ -184,7 +184,7 @@ func (a *Adder) StoreShards(ctx context.Context, pin api.Pin, source iter.Seq2[b
 	}
 	options := pin.PinOptions
 	if options.ShardSize, options.Erasure = pin.Sharding.ShardSize, pin.Sharding.Erasure; pin.IsEverywhere() {
-		options.ReplicationFactorMin, options.ReplicationFactorMax = 1, writeack.Wanted(options)
+		options.ReplicationFactorMin, options.ReplicationFactorMax = 1, options.WantedCopies()
 	}
 	memory := &reservation{lease: a.budget.Lease(cmp.Or(pin.Namespace, api.DefaultNamespace))}
 	defer memory.close()

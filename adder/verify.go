@@ -30,13 +30,18 @@ func (a *Adder) verify(ctx context.Context, s *sink, pinned *api.PinResult, stor
 	if s.shards != nil {
 		existing.Layout = s.shards.layout
 	}
+	needed := min(wanted, pin.WantedCopies())
 	intact, err := a.deps.Reuse.Verify(ctx, existing)
+	if err == nil && intact < needed && len(existing.Failed) > 0 { // one of them has fetched the content since
+		existing.Failed = nil
+		intact, err = a.deps.Reuse.Verify(ctx, existing)
+	}
 	switch {
 	case err != nil:
 		return 0, err
 	case s.wroteTarget(pin): // the old form was only repaired, because it stays if the conversion is cancelled
 		return reported, nil
-	case intact < min(wanted, max(pin.ReplicationFactorMin, min(2, s.plan.params.Erasure.Copies()))): // k+1 shards equal two copies
+	case intact < needed:
 		return 0, fmt.Errorf("only %d of its %d copies were found intact", intact, wanted)
 	}
 	return intact, nil

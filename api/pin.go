@@ -122,7 +122,7 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 // IsEverywhere reports whether the pin is allocated to every peer.
 func (p Pin) IsEverywhere() bool { return p.ReplicationFactorMin == Everywhere }
 
-// Needed returns the number of complete copies at which the pin counts as safely stored: its
+// Needed returns the number of complete copies below which nothing deletes one (see StoredAt): its
 // minimum replication factor, capped at its number of allocations. It is 1 for a pin on every peer,
 // since a peer that has just joined has no copy yet.
 func (p Pin) Needed() int { return max(1, min(p.ReplicationFactorMin, len(p.Allocations))) }

@@ -20,8 +20,8 @@ const (
 // ServiceStatuses lists all values of ServiceStatus.
 var ServiceStatuses = []ServiceStatus{ServiceQueued, ServicePinning, ServicePinned, ServiceFailed}
 
-// ServiceStatusOf summarizes the statuses of a pin's holders. The result is pinned once the pin has
-// its minimum number of replicas, and failed only if all holders have failed. A replica that failed a
+// ServiceStatusOf summarizes the statuses of a pin's holders. The result is pinned once the pin is
+// stored (see Pin.StoredAt), and failed only if all holders have failed. A replica that failed a
 // storage proof counts as pinning: it may be the last one, and clients delete failed pins.
 func ServiceStatusOf(pin Pin, info GlobalPinInfo) ServiceStatus {
 	var have, working, waiting, broken, silent int
@@ -44,15 +44,12 @@ func ServiceStatusOf(pin Pin, info GlobalPinInfo) ServiceStatus {
 			waiting++
 		}
 	}
-	need := pin.ReplicationFactorMin
-	if n := len(pin.Allocations); n > 0 {
-		need = min(need, n) // the pin has fewer holders than its minimum, so those suffice
-	}
-	if need <= 0 { // allocated to every peer: every peer that responds must have it
-		need = max(1, have+working+waiting+broken)
+	need := pin.StoredAt(info)
+	if pin.ReplicationFactorMin <= 0 { // allocated to every peer: every peer that responds must have it
+		need = max(need, have+working+waiting+broken)
 	}
 	if s := info.Sharding; s != nil && s.State == ShardsStored && s.Erasure != "" && pin.ReplicationFactorMin > 0 && need <= s.Erasure.Copies() {
-		need = 1 // missing shards are rebuilt, and the content can be read meanwhile
+		need = min(need, 2) // missing shards are rebuilt, and the content survives another failure meanwhile
 	}
 	switch {
 	case have >= need:

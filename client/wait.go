@@ -13,7 +13,10 @@ import (
 // the request rate.
 //
 // Peers with status remote do not count. A limit of 0, or above the number of remaining peers,
-// means all of them. WaitFor fails when too few peers can still reach the target. It gives up on a
+// means all of them. A pin is stored at the limit api.PinOptions.WantedCopies; its minimum replication
+// factor may be only one copy of two.
+//
+// WaitFor fails when too few peers can still reach the target. It gives up on a
 // peer after two consecutive results with pin_error or unpin_error (the first may predate the
 // awaited request), or after 15 seconds of being unreachable while no other peer is copying the
 // pin. If ctx ends first, the error matches ctx.Err().

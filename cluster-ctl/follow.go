@@ -120,7 +120,14 @@ func followArg(c *cli.Context) (string, error) {
 // after a wait, or if strict is set.
 func (p *program) finishFollow(c *cli.Context, f api.Follow, strict bool) (err error) {
 	if c.Bool("wait") || c.IsSet("wait-timeout") {
-		if f, err = p.awaitFollow(c.Context, f, c.Duration("wait-timeout")); err != nil {
+		began, timeout := time.Now(), c.Duration("wait-timeout")
+		if f, err = p.awaitFollow(c.Context, f, timeout); err != nil {
+			return err
+		}
+		if timeout > 0 {
+			timeout = max(timeout-time.Since(began), waitSettle)
+		}
+		if err := p.awaitTarget(c.Context, f, timeout); err != nil {
 			return err
 		}
 		strict = true
@@ -129,6 +136,21 @@ func (p *program) finishFollow(c *cli.Context, f api.Follow, strict bool) (err e
 		return err
 	}
 	return api.Errorf(api.CodeUnavailable, "the follow of %s is failing: %w", f.Name, errors.New(f.LastError))
+}
+
+// awaitTarget waits until the current version of a follow is stored. It becomes current with its minimum of copies.
+func (p *program) awaitTarget(ctx context.Context, f api.Follow, timeout time.Duration) error {
+	if f.Pinset || f.State != api.FollowCurrent || !f.Target.Defined() {
+		return nil
+	}
+	pin, err := p.cluster.Allocation(ctx, f.Target)
+	if err == nil {
+		_, err = p.waitFor(ctx, pin, waitOptions{target: api.StatusPinned, wait: true, timeout: timeout})
+	}
+	if errors.Is(err, api.ErrNotFound) { // a newer version has replaced it
+		return nil
+	}
+	return err
 }
 
 // awaitFollow polls a follow until it is current or has been failing for followPatience.

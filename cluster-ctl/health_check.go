@@ -24,7 +24,7 @@ func checkCommand(p *program) *cli.Command {
 			"A healthy cluster may still be fetching pins. --stored checks those instead, and names the first 100 that lack copies.\n\n" +
 			"Exit codes: 0 healthy, or stored; 1 unreachable; 2 not so, or the request was refused.",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "stored",
-			Usage: "check that every pin of every namespace has its minimum of complete copies; asks for all statuses, and needs the scope admin"}},
+			Usage: "check that every pin of every namespace has two complete copies wherever two are possible, and its minimum; asks for all statuses, and needs the scope admin"}},
 		Action: func(c *cli.Context) error {
 			if c.Bool("stored") {
 				return p.checkStored(c.Context)

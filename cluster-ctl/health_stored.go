@@ -151,12 +151,12 @@ func (r *storedReport) addFailedNodes(ctx context.Context, cluster *client.Clien
 	return err
 }
 
-// minimumOf returns the copies that a pin asks for, even if it has fewer holders.
+// minimumOf returns the copies at which a pin is stored, and at least its minimum, even if it has fewer holders.
 func minimumOf(have copies.Summary) int {
 	if have.Pin.IsEverywhere() {
 		return max(1, have.Total())
 	}
-	return max(1, have.Pin.ReplicationFactorMin)
+	return max(have.StoredAt(), have.Pin.ReplicationFactorMin)
 }
 
 func isStored(have copies.Summary) bool {

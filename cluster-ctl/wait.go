@@ -28,7 +28,7 @@ func waitFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "no-status", Aliases: []string{"ns"}, Usage: "print the pin instead of its status"},
 		&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until the content is pinned on enough peers (see --wait-limit), or for 'pin rm' unpinned on all"},
 		&cli.IntFlag{Name: "wait-limit", Aliases: []string{"wl"},
-			Usage: "wait for `NUMBER` peers, or all holders if there are fewer (implies --wait; 0: the pin's minimum, or all for 'pin rm')"},
+			Usage: "wait for `NUMBER` peers, or all holders if there are fewer (implies --wait; 0: two within the pin's minimum and maximum, or all for 'pin rm')"},
 		waitTimeoutFlag(),
 	}
 }
@@ -43,7 +43,7 @@ type waitOptions struct {
 	target  api.TrackerStatus
 	wait    bool
 	status  bool // print the status at the end instead of the pin
-	limit   int  // peers that must reach the target; 0: the pin's minimum
+	limit   int  // peers that must reach the target; 0: until the pin is stored
 	timeout time.Duration
 }
 
@@ -64,8 +64,8 @@ func parseWait(c *cli.Context, target api.TrackerStatus) (waitOptions, error) {
 
 // awaited returns how many peers must reach the target for a pin.
 func (w waitOptions) awaited(pin api.Pin) pinwait.Pin {
-	if w.limit == 0 && w.target == api.StatusPinned {
-		return pinwait.Pin{Cid: pin.Cid, Limit: pin.ReplicationFactorMin} // -1 means every peer
+	if w.limit == 0 && w.target == api.StatusPinned && pin.ReplicationFactorMin > 0 { // otherwise it is on every peer
+		return pinwait.Pin{Cid: pin.Cid, Limit: pin.WantedCopies(), Minimum: pin.ReplicationFactorMin}
 	}
 	return pinwait.Pin{Cid: pin.Cid, Limit: w.limit}
 }

@@ -18,6 +18,7 @@ type verifyOutput struct {
 	Err      string    `json:",omitempty"` // Kubo's field; always empty
 	Ok       bool      `json:",omitempty"`
 	BadNodes []badNode `json:",omitempty"`
+	Copies   int       `json:",omitempty"` // the complete ones of a pin that is not ok; not in Kubo
 
 	quiet bool
 }
@@ -40,8 +41,7 @@ func (v verifyOutput) text() string {
 	return out.String()
 }
 
-// pinVerify checks the status of all recursive pins. A pin is ok if it has its minimum number of
-// complete copies.
+// pinVerify checks the status of all recursive pins. A pin is ok if it is stored.
 func (p *proxy) pinVerify(ctx context.Context, c *call, a *response) error {
 	verbose, quiet := c.flag("verbose", false), c.flag("quiet", false)
 	if verbose && quiet {
@@ -69,12 +69,13 @@ func (p *proxy) pinVerify(ctx context.Context, c *call, a *response) error {
 		if err != nil {
 			return err
 		}
-		out := verifyOutput{Cid: enc.encode(info.Cid.Cid), Ok: copies.Of(pin, info).MinimumReached(), quiet: quiet}
+		have := copies.Of(pin, info)
+		out := verifyOutput{Cid: enc.encode(info.Cid.Cid), Ok: have.Stored(), quiet: quiet}
 		if out.Ok && !verbose {
 			continue
 		}
 		if !out.Ok && !quiet {
-			out.BadNodes = incompleteCopies(out.Cid, info)
+			out.BadNodes, out.Copies = incompleteCopies(out.Cid, info), have.Complete
 		}
 		if err := a.emit(out); err != nil {
 			return err

@@ -89,6 +89,14 @@ func (s *server) statusOfOne(w http.ResponseWriter, r *http.Request, req ops.Sta
 		}
 		s.hintOtherForm(w, r, req.Cid)
 	}
+	early := false
+	if err == nil && r.Method == http.MethodGet && !req.Local {
+		early, err = s.endsWaitEarly(r.Context(), status)
+	}
+	if early {
+		s.respond(w, r, holdBack(status), nil)
+		return
+	}
 	s.respond(w, r, statusJSON(status), err)
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/transition"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -164,7 +163,7 @@ func (c *Decider) needsAddedCopies(ctx context.Context, w *claimWrite) bool {
 	}
 	needed := max(1, awaited.ReplicationFactorMin)
 	if w.had == "" || w.had == api.FormWhole { // its namespace has not asked for these shards
-		needed = writeack.Wanted(awaited)
+		needed = awaited.WantedCopies()
 	}
 	info, err := c.deps.Statuses.Status(ctx, w.set.Cid, false)
 	return err == nil && info.Sharding != nil && info.Sharding.Survives+1 < needed

@@ -8,7 +8,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 )
 
 // exceedsCode reports whether a minimum of copies is more than the erasure code of a pin in shards equals (INV-COPIES).
@@ -33,7 +32,7 @@ func (c *Decider) checkShardOptions(options *api.PinOptions) error {
 // addedEnough answers transition.AddEnough. The old shards may only be out of reach, so each new one
 // must have as many holders as a write to the pin waits for.
 func (c *Decider) addedEnough(built *api.Sharding, current api.Pin) bool {
-	wanted := writeack.Wanted(current.PinOptions)
+	wanted := current.WantedCopies()
 	for shard, err := range c.deps.State.Shards(built.Layout) {
 		if err != nil || len(shard.Allocations)+built.Erasure.Parity() < wanted {
 			return false
@@ -44,7 +43,7 @@ func (c *Decider) addedEnough(built *api.Sharding, current api.Pin) bool {
 
 // needsAddedShards answers transition.AddNeeded for an add of shards with the code built.
 func (c *Decider) needsAddedShards(ctx context.Context, built api.Erasure, current api.Pin, awaited api.PinOptions) bool {
-	wanted := writeack.Wanted(current.PinOptions)
+	wanted := current.WantedCopies()
 	switch old := current.Sharding.Erasure; {
 	case built != "" && built == old:
 		wanted = built.Copies()

@@ -37,7 +37,7 @@ type pinAudit struct {
 	round      uint32
 	seen       map[cid.Cid]uint32 // last round in which each pinned CID was listed
 	missing    map[cid.Cid]bool   // missing pins that Damaged has not returned yet
-	broken     map[cid.Cid]bool   // if the node is a cluster: for each pin, whether too few of its peers have all blocks
+	broken     map[cid.Cid]bool   // if the node is a cluster: for each pin, whether none of its peers has all blocks
 	justPinned map[cid.Cid]bool   // roots pinned during the running pin/verify; nil if none is running
 
 	verifySem   chan struct{} // allows one pin/verify request at a time
@@ -146,7 +146,7 @@ func unwrap(root cid.Cid) cid.Cid {
 	return node.Links()[0].Cid
 }
 
-// isBroken reports whether too few peers have all blocks of a root, when the external node is
+// isBroken reports whether no peer has all blocks of a root, when the external node is
 // itself a cluster. That cluster's pin/verify list has no final record, so a root that is not in it
 // is an error.
 func (a *pinAudit) isBroken(ctx context.Context, root cid.Cid) (bool, error) {
@@ -182,6 +182,7 @@ func (a *pinAudit) verify(ctx context.Context) error {
 	err := stream(ctx, &a.client, "pin/verify", nil, options{"verbose": true}, func(out struct {
 		Cid      string
 		Ok       bool
+		Copies   int
 		BadNodes []struct{ Err string }
 	}) error {
 		for _, bad := range out.BadNodes {
@@ -193,7 +194,7 @@ func (a *pinAudit) verify(ctx context.Context) error {
 		if err != nil {
 			return api.Errorf(api.CodeUnavailable, "%s verified a pin with the invalid CID %q: %w", a.name, out.Cid, err)
 		}
-		found[c] = !out.Ok
+		found[c] = !out.Ok && out.Copies == 0 // the cluster makes its further copies itself
 		return nil
 	})
 	a.mu.Lock()

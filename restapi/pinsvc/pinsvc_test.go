@@ -228,13 +228,13 @@ func TestRequestLifecycle(t *testing.T) {
 	f.statuses[c] = []api.TrackerStatus{api.StatusPinned, api.StatusPinQueued}
 	origin := "/ip4/1.2.3.4/tcp/1/p2p/" + peerA.String()
 	var got result
-	w := do(t, f, "POST", "/pins", fmt.Sprintf(`{"cid":%q,"name":"n","meta":{"a":"b"},"origins":[%q],"unknown":1}`, c, origin), &got)
+	w := do(t, f, "POST", "/pins", fmt.Sprintf(`{"cid":%q,"name":"n","meta":{"a":"b"},"origins":[%q]}`, c, origin), &got)
 	if w.Code != 202 || got.RequestID != c.String() || got.Status != "pinning" || got.Pin.Name != "n" || got.Pin.Meta["a"] != "b" ||
 		!slices.Equal(got.Pin.Origins, []string{origin}) || got.Created.Truncate(time.Second) != then ||
 		!slices.Equal(got.Delegates, []string{"/ip4/203.0.113.0/tcp/4001/p2p/" + peerA.String(), "/ip4/203.0.113.1/tcp/4001/p2p/" + peerB.String()}) {
 		t.Errorf("create: %d %s", w.Code, w.Body)
 	}
-	f.pins[c] = func() api.Pin { p := f.pins[c]; p.ReplicationFactorMin = 1; return p }()
+	f.statuses[c] = []api.TrackerStatus{api.StatusPinned, api.StatusPinned}
 	if w = do(t, f, "GET", "/pins/"+c.String(), "", &got); w.Code != 200 || got.Status != "pinned" {
 		t.Errorf("get: %d %s", w.Code, w.Body)
 	}
@@ -417,7 +417,10 @@ func TestStatus(t *testing.T) {
 		want     string
 	}{
 		{2, s{ok, ok}, "pinned"},
-		{1, s{ok, bad}, "pinned"},
+		{1, s{ok, bad}, "pinning"},
+		{1, s{ok, work}, "pinning"},
+		{1, s{ok, silent}, "pinning"},
+		{1, s{ok, api.StatusRemote}, "pinned"},
 		{2, s{ok, bad}, "pinning"},
 		{2, s{ok, wait}, "pinning"},
 		{2, s{work, bad}, "pinning"},
@@ -429,13 +432,14 @@ func TestStatus(t *testing.T) {
 		{2, s{silent, silent}, "queued"},
 		{2, s{api.StatusUnexpectedlyUnpinned, api.StatusUnpinned}, "queued"},
 		{-1, s{ok, ok}, "pinned"},
-		{-1, s{ok, silent}, "pinned"},
+		{-1, s{ok, silent}, "pinning"},
+		{-1, s{ok, ok, silent}, "pinned"},
 		{-1, s{ok, work}, "pinning"},
 		{-1, s{}, "queued"},
 	} {
 		f := newFake()
 		c := cidOf(1)
-		f.pins[c] = api.Pin{Cid: c, PinOptions: api.PinOptions{ReplicationFactorMin: tc.least}}
+		f.pins[c] = api.Pin{Cid: c, PinOptions: api.PinOptions{ReplicationFactorMin: tc.least, ReplicationFactorMax: min(2, 2*tc.least)}}
 		f.statuses[c] = tc.statuses
 		var got result
 		do(t, f, "GET", "/pins/"+c.String(), "", &got)

@@ -87,7 +87,7 @@ func (s *Settler) decide(cmd *state.SettlePinsCommand, u watch.Update) (waiting 
 			}
 		}
 		claim, exists := own.Find(namespace, pin.ID.Key)
-		current := exists && claim.Created.Equal(pin.Created) // neither removed nor accepted again
+		current := exists && claim.LastRequested().Equal(pin.Created) // neither removed nor accepted again
 		var outcome state.PinOutcome
 		if current && !u.Gone && u.Seen >= pin.Accepted.Index {
 			outcome = s.judge(claim, u, pin.Failed)
@@ -164,7 +164,7 @@ func (s *Settler) scan(namespace string, after awaited) iter.Seq2[awaited, error
 }
 
 // judge returns the event that a pin's status calls for, if any. Pinned and failed mean what they do in the
-// Pinning Service API, for the claim's own minimum and size limit. failed says that it has failed before.
+// Pinning Service API, for the claim's own replication and size limit. failed says that it has failed before.
 func (s *Settler) judge(claim api.Claim, u watch.Update, failed bool) state.PinOutcome {
 	shared := u.Copies()
 	own := shared

@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 )
 
 // maxReviewPause is the longest pause between two reviews of a pin that waits for something other than its holders.
@@ -167,13 +166,13 @@ func (l *Leader) align(ctx context.Context, id api.Cid, root api.Pin) error {
 			options.ReplicationFactorMin = max(options.ReplicationFactorMin, claim.Options.ReplicationFactorMin)
 			options.ReplicationFactorMax = max(options.ReplicationFactorMax, claim.Options.ReplicationFactorMax)
 			if claim.Form == api.FormWhole { // its whole copies may not fit
-				options.ReplicationFactorMax = max(options.ReplicationFactorMax, writeack.Wanted(claim.Options))
+				options.ReplicationFactorMax = max(options.ReplicationFactorMax, claim.Options.WantedCopies())
 			}
 		}
 	}
 	if err == nil && exists && !options.Same(shard.PinOptions) {
 		_, err = l.Pins.Pin(ctx, api.PinRequest{Cid: id, Options: options, Allocations: shard.Allocations, Revision: shard.Revision, Reallocate: true})
-		if err == nil && len(shard.Allocations) < writeack.Wanted(options) {
+		if err == nil && len(shard.Allocations) < options.WantedCopies() {
 			l.addHolders(ctx, id)
 		}
 	}

@@ -172,7 +172,14 @@ func assess(have copies.Summary, claim api.Claim) (size uint64, complete bool, e
 	case status == api.ServiceFailed:
 		return size, false, fmt.Errorf("cannot fetch %s: %s", claim.ID.Cid, have.Problem())
 	}
-	return size, status == api.ServicePinned && !claim.Pending, nil
+	return size, isUsable(have) && !claim.Pending, nil
+}
+
+// isUsable reports whether a version may become the current one. That needs only its minimum, so that a slow holder
+// delays no site: the version that it replaces stays until the new one has as many copies.
+func isUsable(have copies.Summary) bool {
+	return have.Service() == api.ServicePinned ||
+		have.MinimumReached() && (!have.Pin.IsEverywhere() || have.Complete+have.Unreachable == have.Total())
 }
 
 // syncPinset lets the handler apply a published pinset, and stores its result.

@@ -55,7 +55,7 @@ func (w *worker) copiesOf(ctx context.Context, claim api.Claim) (copies.Summary,
 	}
 	pin, _, err := w.deps.Pinset.Get(claim.ID.Cid.Cid)
 	if err == nil && (len(updates) == 0 || updates[0].Pin.Revision != pin.Revision) {
-		pinned := func(u watch.Update) bool { return w.deps.summarize(claim, u).Service() == api.ServicePinned }
+		pinned := func(u watch.Update) bool { return isUsable(w.deps.summarize(claim, u)) }
 		updates, err = w.deps.Watcher.FreshUntil(ctx, pinned, claim.ID.Cid)
 	}
 	if err != nil {

@@ -230,7 +230,7 @@ func (u update) charge(ctx context.Context, x, base index) (uint64, error) {
 	return x.size, nil
 }
 
-// awaitReplicas waits until a pin has its minimum number of complete replicas.
+// awaitReplicas waits until a pin is stored.
 func (u update) awaitReplicas(ctx context.Context, pin api.Pin) error {
 	var progress uint64
 	why, deadline, stalled := "its holders make no progress", time.Now().Add(stallTimeout), false

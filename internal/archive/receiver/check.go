@@ -44,7 +44,7 @@ func (r Receiver) check(ctx context.Context, body []byte) (states []api.RestoreS
 			holders = nil
 		}
 		states = append(states, api.RestoreState{Cid: info.Cid, Mode: summary.Pin.Mode, Holders: holders,
-			Copies: summary.Complete, Needed: summary.Needed(), Pending: summary.Fetching + summary.Waiting})
+			Copies: summary.Complete, Needed: summary.StoredAt(), Pending: summary.Fetching + summary.Waiting})
 	}
 	return states, nil
 }

@@ -71,7 +71,7 @@ type StatusRequest struct {
 // Recover retries one pin.
 var Recover = operation.Op[StatusRequest, api.GlobalPinInfo]{
 	Method: "POST", Path: "/pins/{cid}/recover", Scope: api.ScopePin, Reach: route.OneNamespace, Freshness: operation.Refreshed,
-	Summary: "Retries a pin now.",
+	Summary: "Retries a pin now. Holders that have pinned it hash their blocks, and show `checking` until they have finished.",
 	Params: param.List[StatusRequest]{
 		param.Path("cid", param.Cid, func(r *StatusRequest) *api.Cid { return &r.Cid }),
 		local(func(r *StatusRequest) *bool { return &r.Local }),
@@ -81,7 +81,9 @@ var Recover = operation.Op[StatusRequest, api.GlobalPinInfo]{
 // Status returns the status of one pin.
 var Status = operation.Op[StatusRequest, api.GlobalPinInfo]{
 	Method: "GET", Path: "/pins/{cid}", Scope: api.ScopeRead, Reach: route.AnyNamespace, Freshness: operation.Lookup,
-	Summary: "Returns the status of a pin on its peers. A CID that is not in the pinset is `unpinned`.",
+	Summary: "Returns the status of a pin on its peers. A CID that is not in the pinset is `unpinned`. " +
+		"While a pin has its minimum and its second copy is still being made, the complete holder has the status `pinning` and " +
+		"the member `\"complete\": true`, so that IPFS Cluster's `--wait` waits for both copies.",
 	Params: param.List[StatusRequest]{
 		param.Path("cid", param.Cid, func(r *StatusRequest) *api.Cid { return &r.Cid }),
 		local(func(r *StatusRequest) *bool { return &r.Local }),

@@ -31,7 +31,7 @@ func TestStripesLimitTheCopies(t *testing.T) {
 	}{
 		{api.ShardsStored, "ccc", "cccc -cccc", 3, 2, api.ServicePinned, "erasure-coded 2+2: 8 shards in 2 stripes on 5 peers; survives 2"},
 		{api.ShardsStored, "ccc", "ccce -cccu", 2, 1, api.ServicePinned, "2 missing but decodable"},
-		{api.ShardsStored, "ccc", "cccc cceu", 1, 0, api.ServicePinned, "can be read, but a stripe lacks shard bafkqaaa (C: pin_error)"},
+		{api.ShardsStored, "ccc", "cccc cceu", 1, 0, api.ServicePinning, "can be read, but a stripe lacks shard bafkqaaa (C: pin_error)"},
 		{api.ShardsStored, "eee", "cccc ccee", 0, 0, api.ServiceQueued, "the shards keep"},
 		{api.ShardsStored, "ccc", "cccu cuuu", 0, -1, api.ServiceQueued, "3 unavailable, 1 missing but decodable"},
 		{api.ShardsStored, "ccc", "ffff ceeu", 0, -1, api.ServiceQueued, "(D: cluster_error); bring back the peers or disks of 1 of"},

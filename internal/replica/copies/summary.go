@@ -72,10 +72,17 @@ func (s Summary) SizeAt(mode api.PinMode) (bytes uint64, known bool) {
 // Needed returns the number of complete copies at which the minimum is reached.
 func (s Summary) Needed() int { return s.Pin.Needed() }
 
-// MinimumReached reports whether the pin is safely stored. For a pin on every peer, one copy suffices.
+// MinimumReached reports whether the pin has its minimum, below which nothing deletes a copy. For a pin on every
+// peer, one copy suffices. Users are told Stored.
 func (s Summary) MinimumReached() bool { return s.Complete >= s.Needed() }
 
-// Service returns the status that users are told. It is pinned once the minimum is reached and, for a
+// StoredAt returns the number of complete copies at which the pin is stored: two wherever two are possible.
+func (s Summary) StoredAt() int { return s.Pin.StoredAt(s.info) }
+
+// Stored reports whether a user may delete the source of the content (INV-COPIES).
+func (s Summary) Stored() bool { return s.Complete >= s.StoredAt() }
+
+// Service returns the status that users are told. It is pinned once the pin is stored and, for a
 // pin on every peer, each reachable peer has it. It is failed only if every holder has failed.
 func (s Summary) Service() api.ServiceStatus { return api.ServiceStatusOf(s.Pin, s.info) }
 

@@ -110,20 +110,22 @@ func TestProperties(t *testing.T) {
 		s := summaryOf(lo, hi, rest)
 		before, direct := maps.Clone(s.Info().PeerMap), s.AtDepth(api.ModeDirect)
 		for property, holds := range map[string]bool{
-			"each holder has one state":                s.Total() == len(rest) && len(s.Holders()) == len(rest),
-			"pinned implies the minimum":               s.Service() != api.ServicePinned || s.MinimumReached(),
-			"the minimum implies pinned":               s.Pin.IsEverywhere() || !s.MinimumReached() || s.Service() == api.ServicePinned,
-			"all done implies pinned":                  s.Complete < max(1, s.Total()) || s.Service() == api.ServicePinned,
-			"a pin with a copy is not stuck":           !s.HasCopy() || !s.Stuck(time.Time{}),
-			"only complete copies have a size":         s.Size == 9*uint64(min(s.Complete, 1)),
-			"less depth loses no copy":                 direct.Complete >= s.Complete && reflect.DeepEqual(before, s.Info().PeerMap),
-			"a replacement loses no wanted copy":       !s.MayReplace(other) || s.MinimumReached() && (s.Complete >= other.Complete || hi > 0 && s.Complete >= hi),
-			"skipping a version loses no copy":         !s.MaySkip(other, complete) || s.MinimumReached() && s.Complete >= other.Complete,
-			"a drop leaves the minimum":                complete.SafeToDrop("a", nil) == failed.MinimumReached(),
-			"an unproven copy is no success":           successes(unproven) == successes(failed),
-			"an unproven copy prevents giving up":      unproven.Service() != api.ServiceFailed && unproven.FailedForGood() == "",
-			"an unproven copy is not ranked as failed": unproven.ForPlacement("a") == api.StatusClusterError,
-			"only complete copies replace an unproven": !other.MayReplace(unproven) || other.HasCopy(),
+			"each holder has one state":                    s.Total() == len(rest) && len(s.Holders()) == len(rest),
+			"pinned implies the minimum":                   s.Service() != api.ServicePinned || s.MinimumReached(),
+			"pinned implies two copies if it can have two": s.Service() != api.ServicePinned || s.Complete >= 2 || hi == 1 || s.Total() == 1,
+			"pinned implies stored":                        s.Service() != api.ServicePinned || s.Stored(),
+			"stored implies pinned":                        s.Pin.IsEverywhere() || !s.Stored() || s.Service() == api.ServicePinned,
+			"all done implies pinned":                      s.Complete < max(1, s.Total()) || s.Service() == api.ServicePinned,
+			"a pin with a copy is not stuck":               !s.HasCopy() || !s.Stuck(time.Time{}),
+			"only complete copies have a size":             s.Size == 9*uint64(min(s.Complete, 1)),
+			"less depth loses no copy":                     direct.Complete >= s.Complete && reflect.DeepEqual(before, s.Info().PeerMap),
+			"a replacement loses no wanted copy":           !s.MayReplace(other) || s.MinimumReached() && (s.Complete >= other.Complete || hi > 0 && s.Complete >= hi),
+			"skipping a version loses no copy":             !s.MaySkip(other, complete) || s.MinimumReached() && s.Complete >= other.Complete,
+			"a drop leaves the minimum":                    complete.SafeToDrop("a", nil) == failed.MinimumReached(),
+			"an unproven copy is no success":               successes(unproven) == successes(failed),
+			"an unproven copy prevents giving up":          unproven.Service() != api.ServiceFailed && unproven.FailedForGood() == "",
+			"an unproven copy is not ranked as failed":     unproven.ForPlacement("a") == api.StatusClusterError,
+			"only complete copies replace an unproven":     !other.MayReplace(unproven) || other.HasCopy(),
 		} {
 			if !holds {
 				t.Fatalf("violated: %s; replication %d to %d, holders %q, other %+v", property, lo, hi, rest, other.Reports)

@@ -48,8 +48,27 @@ func testList(t *testing.T, n int, status func(pin int, elapsed time.Duration) (
 
 func TestUnprovenCopyDoesNotEndAWait(t *testing.T) {
 	info := api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"a": {Status: api.StatusPinned, UnprovenSince: new(time.Unix(1, 0))}}}
-	if v := evaluateStatus(info, api.StatusPinned, 1); v.reached || v.failed || len(v.reasons) != 1 {
+	if v := (&Pin{Limit: 1}).evaluate(info, api.StatusPinned); v.reached || v.failed || len(v.reasons) != 1 {
 		t.Errorf("%+v", v)
+	}
+}
+
+// A failed second holder ends a wait neither at once, nor while the first copy is being made.
+func TestWaitForASecondHolder(t *testing.T) {
+	for _, second := range []api.PinInfoShort{{Status: api.StatusPinError}, {Status: api.StatusClusterError}, {Status: api.StatusPinQueued, Reason: api.ReasonNodeDown}} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			_, err := One(t.Context(), Pin{Limit: 2, Minimum: 1}, api.StatusPinned, time.Second, func() (api.GlobalPinInfo, error) {
+				first := api.PinInfoShort{Status: api.StatusPinning}
+				if time.Since(began) >= time.Hour {
+					first.Status = api.StatusPinned
+				}
+				return api.GlobalPinInfo{Created: began, PeerMap: map[string]api.PinInfoShort{"a": first, "b": second}}, nil
+			})
+			if late := time.Since(began) - time.Hour; err == nil || late < unreachableGrace || late > 2*nodeGrace {
+				t.Errorf("%s: %v, %s after the first copy", second.Status, err, late)
+			}
+		})
 	}
 }
 

@@ -28,6 +28,9 @@ type Pin struct {
 	// Limit is the number of peers that must reach the target. Peers with status remote do not count. A
 	// limit below 1, or above the number of remaining peers, means all of them.
 	Limit int
+	// Minimum, if positive and below Limit, is the number of peers whose errors end the wait at once. The others may
+	// retry or be replaced, and get as long as unreachable peers.
+	Minimum int
 	// Anticipated means that the pin or unpin may not have been requested yet, so the wait does not fail before it
 	// has seen it.
 	Anticipated bool
@@ -43,7 +46,7 @@ type Pin struct {
 // peer after two consecutive errors, because the first may predate the awaited request, or after
 // unreachableGrace or nodeGrace.
 func (p *Pin) observe(status api.GlobalPinInfo, target api.TrackerStatus) (reached bool, _ error) {
-	v := evaluateStatus(status, target, p.Limit)
+	v := p.evaluate(status, target)
 	unreachable, nodesDown := lasted(&p.unreachableSince, v.unreachable), lasted(&p.nodesDownSince, v.nodesDown)
 	if v.failed && p.failedBefore || unreachable > unreachableGrace || nodesDown > nodeGrace {
 		return false, api.Errorf(api.CodeUnavailable, "%s cannot become %s: %s", p.Cid, target, strings.Join(v.reasons, "; "))
@@ -147,31 +150,34 @@ type waitState struct {
 	reasons     []string // one per failed or unreachable peer
 }
 
-func evaluateStatus(status api.GlobalPinInfo, target api.TrackerStatus, limit int) waitState {
+func (p *Pin) evaluate(status api.GlobalPinInfo, target api.TrackerStatus) waitState {
 	var v waitState
 	involved, atTarget, broken, silent, noNode := 0, 0, 0, 0, 0
-	for _, p := range copies.In(status).Holders() {
+	for _, h := range copies.In(status).Holders() {
 		involved++
 		switch {
-		case p.Trusted().Match(target):
+		case h.Trusted().Match(target):
 			atTarget++
-		case p.State() == copies.Unreachable, p.State() == copies.Unproven: // repair may replace either
+			continue
+		case h.State() == copies.Unreachable, h.State() == copies.Unproven: // repair may replace either
 			silent++
-		case p.Status == api.StatusPinError || p.Status == api.StatusUnpinError:
+		case h.Status == api.StatusPinError || h.Status == api.StatusUnpinError:
 			broken++
-		case p.Reason == api.ReasonNodeDown && p.State() == copies.Waiting:
+		case h.Reason == api.ReasonNodeDown && h.State() == copies.Waiting:
 			noNode++
 		default:
 			continue
 		}
-		if !p.Trusted().Match(target) {
-			v.reasons = append(v.reasons, fmt.Sprintf("%s (%s): %s: %s", p.PeerName, p.Peer, p.Trusted(), p.Problem()))
-		}
+		v.reasons = append(v.reasons, fmt.Sprintf("%s (%s): %s: %s", h.PeerName, h.Peer, h.Trusted(), h.Problem()))
 	}
 	slices.Sort(v.reasons)
 	need := involved
-	if limit > 0 {
-		need = min(limit, involved)
+	if p.Limit > 0 {
+		need = min(p.Limit, involved)
+	}
+	least := need
+	if p.Minimum > 0 {
+		least = min(p.Minimum, need)
 	}
 	if involved == 0 {
 		// No peer has a status for the CID. That is success only when waiting for an unpin.
@@ -179,10 +185,11 @@ func evaluateStatus(status api.GlobalPinInfo, target api.TrackerStatus, limit in
 		return v
 	}
 	v.reached = atTarget >= need
-	v.failed = !v.reached && involved-broken < need
+	v.failed = !v.reached && involved-broken < least
 	// A lost holder stays allocated until its replacement has fetched the pin.
-	replacing := target == api.StatusPinned && atTarget > 0 && atTarget+broken+silent < involved
+	replacing := target == api.StatusPinned && (atTarget > 0 || involved-broken-silent >= least) && atTarget+broken+silent < involved
 	v.unreachable = !v.reached && involved-broken-silent < need && !replacing
-	v.nodesDown = noNode > 0 && involved-broken-silent-noNode < need && (atTarget == 0 || atTarget+broken+silent+noNode == involved)
+	working := involved - broken - silent - noNode
+	v.nodesDown = noNode > 0 && working < need && (atTarget == 0 && working < least || atTarget == working)
 	return v
 }

@@ -54,10 +54,9 @@ type poll struct {
 	Update
 	waiting int // holders that have not answered
 
-	entry   *entry // nil for Fresh
-	number  uint64
-	minimal bool            // it may ask only as many holders as the pin needs
-	done    chan<- struct{} // for Fresh; buffered
+	entry  *entry // nil for Fresh
+	number uint64
+	done   chan<- struct{} // for Fresh; buffered
 
 	skipShards bool // see Options.SkipShards
 	sharded    bool // Status has yet to reflect the shards
@@ -102,15 +101,8 @@ func (w *Watcher) begin(polls []*poll, at priority) (failed error) {
 	return failed
 }
 
-// enqueueForHolders queues a poll for the members that its pin is allocated to. If one complete copy is all
-// that the subscribers wait for, it asks one holder, if possible this peer. w.mu must be held.
+// enqueueForHolders queues a poll for the members that its pin is allocated to. w.mu must be held.
 func (w *Watcher) enqueueForHolders(p *poll, members []peer.ID, at priority) {
-	var only peer.ID
-	if p.minimal && !p.sharded && !p.Pin.Claimed && p.Pin.ReplicationFactorMin == 1 && len(p.Pin.Allocations) > 1 {
-		if only, p.Partial = w.deps.Peers.Self(), true; !p.Pin.AllocatedTo(only) {
-			only = slices.Min(p.Pin.Allocations) // the same for many pins, which makes fewer calls
-		}
-	}
 	for _, id := range members {
 		if p.entry != nil && p.entry.span != nil && layout.Of(p.Pin).HasShards() { // any member may hold a shard
 			p.entry.span.holders |= w.holder(id).bit
@@ -119,10 +111,8 @@ func (w *Watcher) enqueueForHolders(p *poll, members []peer.ID, at priority) {
 			continue
 		}
 		h := w.holder(id)
-		p.Status.PeerMap[h.key] = api.PinInfoShort{Status: api.StatusPinQueued, Timestamp: p.Pin.Timestamp}
-		if only == "" || id == only {
-			w.enqueue(p, h, at)
-		}
+		p.Status.PeerMap[h.key] = api.PinInfoShort{Status: api.StatusPinQueued, Timestamp: p.Pin.LastRequested()}
+		w.enqueue(p, h, at)
 	}
 }
 
@@ -254,7 +244,7 @@ func updatesOf(polls []*poll) []Update {
 			updates[i].Partial, updates[i].Status.PeerMap = true, maps.Clone(p.Status.PeerMap)
 			if p.sharded {
 				for key := range p.Status.PeerMap {
-					updates[i].Status.PeerMap[key] = api.PinInfoShort{Status: api.StatusPinQueued, Timestamp: p.Pin.Timestamp}
+					updates[i].Status.PeerMap[key] = api.PinInfoShort{Status: api.StatusPinQueued, Timestamp: p.Pin.LastRequested()}
 				}
 			}
 		}

@@ -14,7 +14,7 @@ const maxUpdates = 4 * maxEager
 
 // Options adapt a Subscription.
 type Options struct {
-	// Partial also delivers updates that lack some holders' answers. That is cheaper, and a frozen holder does
+	// Partial also delivers updates that lack some holders' answers. A frozen holder then does
 	// not delay them. It suits a subscriber that acts on the copies that exist, not on those that are missing.
 	Partial bool
 	// Lazy means that the pins are not expected to finish soon, so adding one does not restart its backoff.
@@ -191,10 +191,6 @@ func (s *Subscription) Close() {
 	if open {
 		s.w.loop.release()
 	}
-}
-
-func (e *entry) acceptsPartial() bool {
-	return !slices.ContainsFunc(e.subscribers, func(s subscriber) bool { return !s.options.Partial })
 }
 
 func (e *entry) skipsShards() bool {

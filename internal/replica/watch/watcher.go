@@ -57,7 +57,7 @@ type Update struct {
 	Status api.GlobalPinInfo // of the allocated members; shared between subscribers, so read-only
 	Seen   uint64            // the applied log index before Pin was read
 	Asked  time.Time         // no status is older
-	// Partial means that some holders have not answered yet or were not asked. They appear as queued.
+	// Partial means that some holders have not answered yet. They appear as queued.
 	Partial bool
 
 	dormant bool // the pin has made no progress for dormantAfter
@@ -175,7 +175,7 @@ func (w *Watcher) round(now time.Time) bool {
 	var polls []*poll
 	for _, e := range w.schedule.pick(now) {
 		w.polls++
-		polls = append(polls, &poll{entry: e, number: w.polls, minimal: !e.asked && e.acceptsPartial(), skipShards: e.skipsShards(),
+		polls = append(polls, &poll{entry: e, number: w.polls, skipShards: e.skipsShards(),
 			Update: Update{Pin: api.Pin{Cid: e.cid}, Seen: seen, Asked: now, dormant: e.span.dormant(now)}})
 		if e.seen = seen; !e.asked {
 			e.asked = true

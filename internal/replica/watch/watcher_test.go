@@ -227,7 +227,7 @@ func TestStreamOfPinsIsAskedOnceInFewBatches(t *testing.T) {
 		time.Sleep(time.Second)
 		w.wantDelay(cids, 800*time.Millisecond)
 		defer w.locked()()
-		if w.polls != len(cids) || w.calls > 22 || batches > 22 {
+		if w.polls != 2*len(cids) || w.calls > 2*22 || batches > 22 {
 			t.Errorf("%d statuses in %d calls and %d batches for %d pins in 10 s", w.polls, w.calls, batches, len(cids))
 		}
 	})

@@ -64,24 +64,15 @@ type Result struct {
 	Blocks, Bytes uint64    // progress of the holder that is furthest; 0 if no holder was queried
 }
 
-// Wanted returns how many complete copies a write waits for if enough peers can take it: two, or
-// the pin's minimum replication factor if that is more, and never more than its maximum.
-func Wanted(options api.PinOptions) int {
-	if options.ReplicationFactorMin == api.Everywhere {
-		return 2
-	}
-	return max(required(options), min(2, options.ReplicationFactorMax))
-}
-
 // required returns the number of complete copies without which a write fails: the pin's minimum
 // replication factor, and at least one.
 func required(options api.PinOptions) int { return max(1, options.ReplicationFactorMin) }
 
-// Await returns when the pin has Wanted complete copies, or has its minimum and no other peer
-// can take one. After an error the pin stays in the pinset, unless the cause is ErrUnpinned.
+// Await returns when the pin has its api.PinOptions.WantedCopies, or has its minimum and the leader
+// knows no other peer that can take a copy. After an error the pin stays in the pinset, unless the cause is ErrUnpinned.
 func Await(ctx context.Context, cluster Cluster, write Write) (Result, error) {
 	w := newWait(cluster, write)
-	if w.result.Copies >= Wanted(write.Pin.PinOptions) {
+	if w.result.Copies >= write.Pin.WantedCopies() {
 		return w.result, nil
 	}
 	if _, bounded := ctx.Deadline(); bounded {
@@ -116,6 +107,7 @@ type wait struct {
 	failedAt     map[peer.ID]time.Time // when each peer was last seen to be unreachable or failing
 	unable       map[peer.ID]bool      // the peers that have reported pin_error; this wait does not choose them again
 	stalledSince time.Time             // since when no holder has been fetching a missing copy; zero while one is
+	lackingSince time.Time             // since when a shard lacks a copy that repair could make
 	stoppedSince time.Time             // since when all holders report too_large; zero: they do not
 	blockedSince time.Time             // see blockedFor; zero: a holder can store the pin
 	nextRequest  time.Time             // no holders are requested before then
@@ -160,13 +152,13 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 		w.result.Allocations = info.Allocations
 	}
 	switch {
-	case now.complete >= max(w.required, min(Wanted(w.Pin.PinOptions), reports.Total()+reports.Remote)):
+	case now.complete >= max(w.required, min(w.Pin.WantedCopies(), reports.Total()+reports.Remote)):
 		return true, nil
 	case shardsLack && reports.AwaitsReplica() && time.Since(w.progressed) < disagreementWait:
 		// The leader has yet to pass a higher replication down to the shards.
 	case shardsLack && before.roots > now.complete && // a holder may have finished between the two queries of one poll
 		now.complete >= w.required && (now.fetching == 0 || reports.Fetching == 0 && now.complete > reports.Survives()):
-		return true, nil // no further copy is being made
+		return w.withoutFurtherShards(ctx, reports)
 	case now.unpinned:
 		return false, api.Errorf(api.CodeConflict, "%s: %w", w.Pin.Cid, ErrUnpinned)
 	case now.permanent != nil && before.permanent != nil && now.complete < w.required: // must be seen in two polls, because the first error may predate this write
@@ -205,7 +197,7 @@ func (w *wait) status(ctx context.Context) (_ api.GlobalPinInfo, roots int, _ er
 	}
 	complete := copies.In(info).Complete
 	lister, lists := w.cluster.(statusquery.Lister)
-	if !lists || complete == 0 || complete >= Wanted(w.Pin.PinOptions) {
+	if !lists || complete == 0 || complete >= w.Pin.WantedCopies() {
 		return info, 0, nil
 	}
 	own, err := statusquery.ListedHoldings(ctx, lister, w.Pin.Cid)
@@ -244,7 +236,7 @@ func (w *wait) blockedFor(reports copies.Reports) time.Duration {
 
 // shortfall describes, for an error message, how many copies are complete and why others are not.
 func (w *wait) shortfall() string {
-	text := fmt.Sprintf("%d of %d copies are complete", w.result.Copies, Wanted(w.Pin.PinOptions))
+	text := fmt.Sprintf("%d of %d copies are complete", w.result.Copies, w.Pin.WantedCopies())
 	switch {
 	case w.holders.problem != "":
 		return text + "; " + w.holders.problem

@@ -171,7 +171,9 @@ func TestAwait(t *testing.T) {
 		"a brief error is tolerated":   {min: 1, max: 2, members: members{a: complete, b: until(second, broken, complete), c: complete}, holders: ids{a, b}, copies: 2, takes: second},
 		"errors without a copy":        {min: 1, max: 2, members: members{a: broken, b: broken, c: complete}, holders: ids{a, b}, takes: StallTimeout, err: "0 of 2 copies"},
 		"a retry without a spare":      {min: 1, max: 2, members: members{a: complete, b: until(10*second, broken, complete)}, holders: ids{a, b}, copies: 2, takes: 10 * second},
-		"errors without a spare":       {min: 1, max: 2, members: members{a: complete, b: broken}, holders: ids{a, b}, copies: 1, takes: disagreementWait},
+		"errors without a spare":       {min: 1, max: 2, members: members{a: complete, b: broken}, holders: ids{a, b}, copies: 1, takes: disagreementWait, err: "1 of 2 copies"},
+		"errors on every peer":         {min: -1, max: -1, members: members{a: complete, b: broken}, copies: 1, takes: disagreementWait, err: "1 of 2 copies"},
+		"only the leader reaches it":   {min: 1, max: 2, members: members{a: complete, b: until(time.Millisecond, stuck, dead)}, holders: ids{a, b}, copies: 1, takes: disagreementWait, err: "1 of 2 copies"},
 
 		"a leader error is retried": {min: 1, max: 2, members: members{a: complete, b: dead, c: complete}, holders: ids{a, b}, pinErr: api.CodeInternal, pinErrFor: 5 * second, copies: 2, after: ids{a, c}, takes: 5 * second, slack: 2 * second},
 		"a lasting leader error":    {min: 1, max: 2, members: members{a: complete, b: dead, c: complete}, holders: ids{a, b}, pinErr: api.CodeInternal, pinErrFor: time.Hour, copies: 1, takes: disagreementWait, err: "the leader failed"},
@@ -248,12 +250,13 @@ func TestAwaitInShards(t *testing.T) {
 		lack   api.TrackerStatus
 		copies int
 		after  peer.ID
+		fails  bool
 	}{
 		"a dead holder":                     {second: dead, copies: 2, after: c},
 		"a full holder":                     {second: full, copies: 2, after: c},
 		"a dead holder and a late shard":    {second: dead, whole: 5 * time.Second, lack: api.StatusPinning, copies: 2, after: c},
-		"a dead holder and a lost shard":    {second: dead, whole: time.Hour, lack: api.StatusClusterError, copies: 1, after: c},
-		"a shard with an unreachable peer":  {second: complete, whole: time.Hour, lack: api.StatusClusterError, copies: 1, after: b},
+		"a dead holder and a lost shard":    {second: dead, whole: time.Hour, lack: api.StatusClusterError, copies: 1, after: c, fails: true},
+		"a shard with an unreachable peer":  {second: complete, whole: time.Hour, lack: api.StatusClusterError, copies: 1, after: b, fails: true},
 		"a shard that is waiting for peers": {second: complete, whole: time.Hour, lack: api.StatusPinQueued, copies: 1, after: b},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -262,7 +265,7 @@ func TestAwaitInShards(t *testing.T) {
 				members := map[peer.ID]member{a: complete, b: test.second, c: until(time.Second, always(api.StatusPinQueued), complete)}
 				cluster := shardedCluster{&fakeCluster{members: members, pin: pin, begun: time.Now()}, test.whole, test.lack}
 				result, err := Await(t.Context(), cluster, Write{Pin: pin})
-				if err != nil || result.Copies != test.copies || !slices.Equal(result.Allocations, []peer.ID{a, test.after}) {
+				if (err != nil) != test.fails || result.Copies != test.copies || !slices.Equal(result.Allocations, []peer.ID{a, test.after}) {
 					t.Errorf("%+v, %v; want %d copies and the second holder %s", result, err, test.copies, test.after)
 				}
 			})

@@ -2,6 +2,7 @@ package writeack
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -20,7 +21,7 @@ const (
 	// may be older than the write, and the leader moves a replica off a full peer automatically.
 	declineWait = 2 * time.Second
 	// disagreementWait is how long to wait for an unreachable or failing holder that the leader
-	// considers up, when no peer can replace it. Unexpected errors of the leader are retried as long.
+	// considers up, when no peer can replace it. The write then fails. Unexpected errors of the leader are retried as long.
 	disagreementWait = 20 * time.Second
 	// retryInterval separates two requests for more holders.
 	retryInterval = 250 * time.Millisecond
@@ -32,13 +33,13 @@ type Allocator interface {
 }
 
 // Spares returns peers that can take a pin, other than its working and its failed holders: enough
-// to reach Wanted, if there are that many. The replication factors of options must be resolved.
+// to reach its wanted copies, if there are that many. The replication factors of options must be resolved.
 // stillUp are the failed peers that the leader considers up.
 func Spares(ctx context.Context, allocator Allocator, options api.PinOptions,
 	working, failed []peer.ID) (spares, stillUp []peer.ID, err error) {
 	// The queries ask for more peers than the pin gets, which the quota of the caller's namespace may forbid.
 	ctx = caller.Self(ctx)
-	missing := Wanted(options) - len(working)
+	missing := options.WantedCopies() - len(working)
 	everywhere := options.ReplicationFactorMin == api.Everywhere
 	offered := 0
 	allocate := func(minimum int) error {
@@ -93,7 +94,9 @@ func (w *wait) expectsMore(ctx context.Context) (bool, error) {
 		return true, nil
 	}
 	more, err := w.addHolders(ctx)
-	w.nextRequest = time.Now().Add(retryInterval)
+	if w.nextRequest = time.Now().Add(retryInterval); errors.Is(err, errHolderFails) {
+		return false, api.Errorf(api.CodeUnavailable, "%w (%s); see 'cluster-ctl health check'", err, w.shortfall())
+	}
 	switch api.CodeOf(err) {
 	case "", api.CodeNotEnoughPeers, api.CodeNoSpace:
 		return more, nil
@@ -104,6 +107,17 @@ func (w *wait) expectsMore(ctx context.Context) (bool, error) {
 		return true, nil
 	}
 	return false, fmt.Errorf("cannot allocate the pin to another peer (%s): %w", w.shortfall(), err)
+}
+
+var errHolderFails = errors.New("a holder makes no copy although it is up, and no other peer can replace it")
+
+// awaitsRetry ends addHolders when no peer can replace a failed holder. up says that the leader still relies on that
+// holder, so its copy is possible and the write cannot do without it. A write below its minimum waits for StallTimeout.
+func (w *wait) awaitsRetry(up bool) (more bool, _ error) {
+	if up && w.holders.complete >= w.required && time.Since(w.stalledSince) >= disagreementWait {
+		return false, errHolderFails
+	}
+	return up, nil
 }
 
 // failedRecently reports whether a peer was unreachable or failing within failureMemory.
@@ -142,12 +156,11 @@ func (w *wait) addHolders(ctx context.Context) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	undecided := time.Since(w.stalledSince) < disagreementWait
 	if pin.IsEverywhere() { // no holder can be added; wait if more peers are usable than have completed or refused
-		return undecided && len(spares) > w.holders.complete+w.holders.refusing, nil
+		return w.awaitsRetry(len(spares) > w.holders.complete+w.holders.refusing)
 	}
 	if len(spares) == 0 {
-		return undecided && slices.ContainsFunc(stillUp, w.failedRecently), nil
+		return w.awaitsRetry(slices.ContainsFunc(stillUp, w.failedRecently))
 	}
 	request := api.PinRequest{Cid: pin.Cid, Options: pin.PinOptions, Revision: pin.Revision, Reallocate: true}
 	if len(w.holders.failed) > 0 {

@@ -37,5 +37,5 @@ func (w *wait) askLeader(ctx context.Context) (done bool) {
 		w.result.Revision = answer.Pin.Revision
 	}
 	w.result.Copies, w.result.Allocations = answer.Confirmed, answer.Pin.Allocations
-	return answer.Confirmed >= max(w.required, min(Wanted(w.Pin.PinOptions), len(pin.Allocations)))
+	return answer.Confirmed >= max(w.required, min(w.Pin.WantedCopies(), len(pin.Allocations)))
 }

@@ -8,7 +8,7 @@ import (
 // peerMapUsers lists the files and directories that may name the field PeerMap.
 var peerMapUsers = []string{
 	// The rules for counting copies, and the checks of them.
-	"api/pinsvc.go", "api/status.go", "internal/replica/copies", "internal/testing", "test",
+	"api/pinsvc.go", "api/status.go", "api/stored.go", "restapi/status_held.go", "internal/replica/copies", "internal/testing", "test",
 	// Collecting statuses, and narrowing them to a namespace.
 	"cluster/asking/claim_status.go", "cluster/asking/merge.go", "cluster/asking/scrub_recover.go", "cluster/asking/shards.go",
 	"cluster/asking/search_claims.go", "cluster/asking/status.go", "cluster/asking/statusall.go", "cluster/asking/views.go",

@@ -28,7 +28,7 @@ type kind struct {
 func kinds() []kind {
 	return slices.Concat(pinKinds(), uploadKinds(), serviceKinds(), trashKinds(), siteKinds(), followKinds(), tenantKinds(),
 		takedownKinds(), deployKinds(), settingKinds(), trafficKinds(), savingKinds(), peerKinds(), secretKinds(), lossKinds(),
-		outageKinds(), checkKinds(), storeKinds(), spaceKinds(), overlapKinds(), absenceKinds())
+		outageKinds(), checkKinds(), storeKinds(), spaceKinds(), overlapKinds(), absenceKinds(), copyKinds())
 }
 
 func kindOf(name string) (kind, bool) {

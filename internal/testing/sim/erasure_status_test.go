@@ -84,7 +84,7 @@ func TestErasureStatusAsPeersFail(t *testing.T) {
 		down[0].Crash(0)
 		time.Sleep(2 * time.Minute)
 		status := f.wantStatus(ctx, 1, api.StatusPinned)
-		if s := status.Info().Sharding; status.Service() != api.ServicePinned || status.Failed+status.Unreachable > 0 || s.Degraded != s.Stripes || s.Unavailable > 0 {
+		if s := status.Info().Sharding; status.Service() != api.ServicePinning || status.Failed+status.Unreachable > 0 || s.Degraded != s.Stripes || s.Unavailable > 0 {
 			t.Errorf("degraded: %s, %+v, %+v", status.Service(), s, status.Info())
 		}
 		f.wantContent(ctx)

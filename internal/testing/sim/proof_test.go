@@ -97,12 +97,12 @@ func TestFailedProofsWithoutSparePeer(t *testing.T) {
 		time.Sleep(20 * time.Minute)
 		c.must(c.wantUnproven(pins, liar, true))
 		c.must(c.Use(c.Leader(), requestTimeout, func(ctx context.Context, cl *cluster.Cluster) error {
-			for status, want := range map[api.ServiceStatus]int{api.ServicePinned: 2, api.ServicePinning: 1, api.ServiceFailed: 0} {
+			for status, want := range map[api.ServiceStatus]int{api.ServicePinned: 0, api.ServicePinning: pins, api.ServiceFailed: 0} {
 				found, err := cl.Search(ctx, api.PinSearch{Statuses: []api.ServiceStatus{status}, Limit: 1})
 				if err != nil {
 					return err
 				}
-				if found.Count != want { // one pin needs both copies
+				if found.Count != want { // each pin needs both copies
 					t.Errorf("%d pins are %s, want %d", found.Count, status, want)
 				}
 			}
