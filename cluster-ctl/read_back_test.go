@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -53,8 +54,20 @@ func randomPin(t *testing.T, r *rand.Rand) (api.Pin, api.PinOptions) {
 	if o.Mode == api.ModeRecursive && factors[0] > 0 && r.IntN(2) == 0 {
 		pin.Sharding = &api.Sharding{State: api.ShardsStored, Layout: "x", ShardSize: 64 << 20, Erasure: oneOf[api.Erasure](r, "", "4+2")}
 		o.Shard, o.ShardSize, o.Erasure = true, pin.Sharding.ShardSize, pin.Sharding.Erasure
+	} else if r.IntN(2) == 0 {
+		o.UserAllocations = []peer.ID{mustPeer(fakePeers[1].id), mustPeer(fakePeers[2].id)}
+		pin.UserAllocations = o.UserAllocations
 	}
 	return pin, o
+}
+
+func TestEveryOptionThatIsStoredHasAColumn(t *testing.T) {
+	fields := show.PinListing(false).Fields
+	for _, option := range api.Options {
+		if option.Update != api.OfRequest && !slices.ContainsFunc(fields, func(f show.Field[api.Pin]) bool { return f.Name == option.Key }) {
+			t.Errorf("the CSV of 'pin ls' lacks %s; add it there and to randomPin", option.Key)
+		}
+	}
 }
 
 // 'pin add --from' reads every option of every pin that 'pin ls' writes as CSV or JSON.

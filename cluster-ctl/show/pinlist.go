@@ -87,6 +87,7 @@ func pinFields() []Field[api.Pin] {
 		{"shard", func(p api.Pin) string { return strconv.FormatBool(request(p).Shard) }},
 		{"shard_size", func(p api.Pin) string { return limit(request(p).ShardSize) }},
 		{"erasure", func(p api.Pin) string { return string(request(p).Erasure) }},
+		{"user_allocations", func(p api.Pin) string { return joinPeers(p.UserAllocations, ",") }},
 	}
 }
 
