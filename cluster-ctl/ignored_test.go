@@ -27,6 +27,8 @@ func TestRepeatedFlags(t *testing.T) {
 		"--enc text pin ls --enc json":                        `"warning": "--encoding is given several times`,
 		"pin add --metadata k=a --metadata k=secret " + id:    `error: --metadata sets "k" several times`,
 		"--namespace a pin ls --namespace b":                  "error: --namespace is given several times",
+		"--namespace a policy apply":                          "error: acts on all namespaces",
+		"--namespace a ipfs gc":                               "error: acts on all namespaces",
 		"pin add --metadata k=a --metadata l=b " + id:         "",
 		"pin add --name a --name=a --wait --wait=true " + id:  "",
 		"pin add --name --name --metadata k=--metadata " + id: "",

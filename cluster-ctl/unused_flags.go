@@ -1,8 +1,12 @@
 package main
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/urfave/cli/v2"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 )
 
@@ -14,9 +18,9 @@ func (p *program) warnOfUnused(c *cli.Context, condition string, flags ...string
 // warnOfUnusedAddFlags covers the flags that the peer does not see. It names the others; see ops.AddWarning.
 func (p *program) warnOfUnusedAddFlags(c *cli.Context) {
 	if c.String("format") == "car" {
-		p.warnOfUnused(c, "on a CAR, whose blocks are stored as they are", "hidden", "ignore", "ignore-rules-path")
+		p.warnOfUnused(c, "on a CAR, whose blocks are stored as they are", "hidden")
 	} else {
-		p.warnOfUnused(c, "without --format car", "complete")
+		p.warnOfUnused(c, "without --format car", "partial", "complete")
 	}
 }
 
@@ -35,7 +39,10 @@ func (p *program) warnOfUnusedImportFlags(c *cli.Context) {
 	}
 }
 
-// withoutNamespace makes a command and its subcommands, none of which may act in a namespace, warn of --namespace.
+// removesEverywhere are the commands that can remove the copies of namespaces that the caller did not mean.
+var removesEverywhere = []string{"policy apply", "ipfs gc", "ipfs unpin"}
+
+// withoutNamespace makes a command and its subcommands, none of which may act in a namespace, warn of --namespace or refuse it.
 func (p *program) withoutNamespace(command *cli.Command) *cli.Command {
 	cliutil.Walk([]*cli.Command{command}, func(command *cli.Command) {
 		action := command.Action
@@ -44,6 +51,9 @@ func (p *program) withoutNamespace(command *cli.Command) *cli.Command {
 		}
 		command.Action = func(c *cli.Context) error {
 			if namespaceOnCommandLine(c) {
+				if _, name, _ := strings.Cut(c.Command.HelpName, " "); slices.Contains(removesEverywhere, name) && c.String("namespace") != api.AllNamespaces {
+					return usagef("%s acts on all namespaces; omit --namespace", c.Command.HelpName)
+				}
 				p.warn("--namespace has no effect on '" + c.Command.HelpName + "'")
 			}
 			return action(c)

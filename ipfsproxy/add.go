@@ -65,7 +65,6 @@ func (p *proxy) add(ctx context.Context, c *call, a *response) error {
 			roots = append(roots, out)
 		}
 		if out.Cid.Defined() {
-			out.Warning = strings.TrimSpace(out.Warning + " " + c.fieldsWarning())
 			a.warn(out.Warning)
 		}
 		if silent {

@@ -1,10 +1,12 @@
 package ipfsproxy
 
 import (
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
@@ -39,8 +41,9 @@ func (r route) params() []httproute.Param {
 		}
 	}
 	for i, p := range params {
-		if params[i].Unused = r.unused[p.Name]; params[i].Unused == nil && r.pins {
-			params[i].Unused = ops.UnusedPinOption(p.Name)
+		params[i].Unused, params[i].Conflicts = r.unused[p.Name], slices.Contains(conflictingOptions, p.Name)
+		if params[i].Unused == nil && r.pins {
+			params[i].Unused, params[i].Conflicts = ops.UnusedPinOption(p.Name), ops.PinOptionConflicts(p.Name)
 		}
 	}
 	return params
@@ -50,6 +53,9 @@ func (r route) params() []httproute.Param {
 type conditions map[string]func(query url.Values, value string) string
 
 var (
+	// conflictingOptions are those with conditions that Kubo does not have, so that its clients never meet a refusal.
+	conflictingOptions = []string{"layout", "max-depth", "type"}
+
 	unusedOfAdd = conditions{
 		"name": httproute.With("pin-name"),
 		"layout": func(query url.Values, value string) string {
@@ -97,34 +103,55 @@ func isSet(query url.Values, want bool, names ...string) bool {
 	})
 }
 
-// warnOfIgnored names the parts of a request that its command does not read, except the parts of an upload.
-func (c *call) warnOfIgnored(h http.Header, found route) {
-	ignored.Query(h, found.params(), c.values)
-	ignored.Doubled(h, c.doubled)
+// isClusterOption reports whether a parameter that a command does not have asks, in any spelling, for a pin option or
+// for storing nothing. Kubo's clients send none of those, but many others that Kubo ignores.
+func isClusterOption(name, value string) bool {
+	normal := strings.NewReplacer("-", "", "_", "", "factor", "")
+	given := normal.Replace(strings.ToLower(name))
+	if !httproute.IsOn(value) || name == "mode" && value == string(api.ModeRecursive) {
+		return false
+	}
+	return strings.HasPrefix(given, "replica") || strings.HasPrefix(name, "meta-") || given == "onlyhash" ||
+		slices.ContainsFunc(api.Options, func(o *api.Option) bool {
+			return slices.ContainsFunc(o.Params, func(p api.Param) bool { return normal.Replace(p.Name) == given })
+		})
+}
+
+// checkIgnored refuses or warns of the parts of a request that its command does not read, except the parts of an upload.
+func (c *call) checkIgnored(h http.Header, found route) error {
+	declared, values := found.params(), maps.Clone(c.values)
+	var foreign []string
+	for name := range c.values {
+		if !ignored.Declares(declared, name) && !isClusterOption(name, c.values.Get(name)) {
+			foreign = append(foreign, name)
+			delete(values, name)
+		}
+	}
+	lost, harmless := ignored.Query(declared, values)
+	harmless = append(harmless, ignored.Unknown(foreign))
+	if slices.Equal(c.doubled, []string{"encoding"}) {
+		harmless = append(harmless, ignored.Doubled(c.doubled))
+	} else {
+		lost = append(lost, ignored.Doubled(c.doubled))
+	}
 	if !found.variadic {
-		ignored.Surplus(h, c.args[len(found.args):])
+		harmless = append(harmless, ignored.Surplus(c.args[len(found.args):]))
 	}
 	switch {
 	case found.file != "":
+		c.form.CheckFields = ignored.Stored
 	case found.stdin && c.upload != nil:
-		ignored.Parts(h, c.upload)
+		harmless = append(harmless, ignored.Parts(c.upload))
 	default:
-		ignored.Body(h, c.request)
+		if body, hasFields := ignored.Body(c.request); hasFields && c.upload == nil {
+			lost = append(lost, body)
+		} else {
+			harmless = append(harmless, body)
+		}
 	}
+	ignored.Warn(h, harmless...)
+	return ignored.Refusal(lost...)
 }
-
-// warnOfParts names the parts of an upload that a finished command has not read as files.
-func (c *call) warnOfParts(a *response, found route) {
-	switch {
-	case c.readsOneFile:
-		ignored.Parts(a.w.Header(), c.upload)
-	case found.file != "":
-		a.warn(c.fieldsWarning())
-	}
-}
-
-// fieldsWarning names the form fields that were stored as content since the last call, or returns "".
-func (c *call) fieldsWarning() string { return ignored.Stored(c.form.Fields()) }
 
 // warn adds a warning to the headers, unless the response has begun.
 func (a *response) warn(text string) {

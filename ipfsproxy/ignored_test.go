@@ -3,6 +3,7 @@ package ipfsproxy
 import (
 	"context"
 	"io"
+	"log/slog"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -21,7 +22,14 @@ const (
 	formEnd   = "--b--\r\n"
 )
 
+// refused begins the message of an error about input that would have no effect.
+const refused = "request refused: "
+
+// warningsOf returns the warnings, or the body if the request is refused for its unused input.
 func warningsOf(w *httptest.ResponseRecorder) string {
+	if w.Code != http.StatusOK && strings.Contains(w.Body.String(), refused) {
+		return strings.ReplaceAll(w.Body.String(), `\"`, `"`)
+	}
 	return strings.Join(w.Result().Header.Values("X-Cluster-Warning"), "\n")
 }
 
@@ -37,7 +45,7 @@ func requestWith(target, body string) *http.Request {
 func serveRoute(t *testing.T, command string, found route, query, body string) string {
 	t.Helper()
 	s := newSetup(t)
-	p := &proxy{deps: Deps{Node: s.node, Spools: spool.InMemory()}, admissions: map[clientKey]admission{}}
+	p := &proxy{deps: Deps{Node: s.node, Spools: spool.InMemory(), Logger: slog.New(slog.DiscardHandler)}, admissions: map[clientKey]admission{}}
 	found.run = func(_ *proxy, _ context.Context, c *call, _ *response) error {
 		if found.file == "" {
 			return nil
@@ -50,7 +58,7 @@ func serveRoute(t *testing.T, command string, found route, query, body string) s
 	out := newResponseWriter(w, r, p.deps.Spools)
 	p.serveCommand(out, r, command, found)
 	out.end()
-	if w.Code != http.StatusOK {
+	if w.Code != http.StatusOK && !strings.Contains(warningsOf(w), refused) {
 		t.Errorf("%s?%s: %d %s", command, query, w.Code, w.Body)
 	}
 	return warningsOf(w)
@@ -113,6 +121,13 @@ func TestIgnoredPinOptions(t *testing.T) {
 		"block/put?pin=true&name=a":                                               `"name"`,
 		"add?replication=2&name=a&mode=direct&layout=trickle":                     "",
 		"add?pin-update=" + emptyDir:                                              `"pin-update"`,
+		"pin/add?replicas=3&arg=" + emptyDir:                                      `"replicas"`,
+		"pin/add?replication=3&replication-min=1&arg=" + emptyDir:                 `"replication-min"`,
+		"pin/rm?name=a&arg=" + emptyDir:                                           `"name"`,
+		"add?expire_in=1h":                                                        `"expire_in"`,
+		"add?onlyHash=true":                                                       `"onlyHash"`,
+		"add?layout=flat":                                                         `"layout"`,
+		"pin/add?mode=recursive&colour=red&arg=" + emptyDir:                       "",
 		"dag/import?replication=2":                                                "",
 	} {
 		s, body := newSetup(t), ""
@@ -121,8 +136,20 @@ func TestIgnoredPinOptions(t *testing.T) {
 		}
 		w := httptest.NewRecorder()
 		s.server.Config.Handler.ServeHTTP(w, requestWith(target, body))
-		if got := warningsOf(w); !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("%s: got the warnings %q, want %q", target, got, want)
+		if got := warningsOf(w); !strings.Contains(got, want) || strings.Contains(got, refused) != (want != "") {
+			t.Errorf("%s: got %q, want a refusal of %q", target, got, want)
+		}
+	}
+}
+
+func TestOptionsInABodyAreRefused(t *testing.T) {
+	for target, body := range map[string]string{"add": filePart + fieldPart + formEnd, "add?progress=true": fieldPart + filePart + formEnd,
+		"dag/import": filePart + fieldPart + formEnd, "pin/add?arg=" + emptyDir: `{"colour":"red"}`} {
+		s := newSetup(t)
+		w := httptest.NewRecorder()
+		s.server.Config.Handler.ServeHTTP(w, requestWith(target, body))
+		if got := warningsOf(w); !strings.Contains(got, refused) || !strings.Contains(got, `"colour"`) {
+			t.Errorf("%s: got %q and %s", target, got, w.Body)
 		}
 	}
 }
@@ -132,8 +159,8 @@ func TestWarningsOfUploads(t *testing.T) {
 		s := newSetup(t)
 		s.adder.out = []api.AddedOutput{{Name: "f", Cid: api.NewCid(rawCid(t, "f")), Warning: "its own"}}
 		w := httptest.NewRecorder()
-		s.server.Config.Handler.ServeHTTP(w, requestWith(target, filePart+fieldPart+formEnd))
-		if got := warningsOf(w); !strings.Contains(got, "its own") || !strings.Contains(got, `"colour"`) {
+		s.server.Config.Handler.ServeHTTP(w, requestWith(target, filePart+formEnd))
+		if got := warningsOf(w); !strings.Contains(got, "its own") {
 			t.Errorf("%s: got the warnings %q and %s", target, got, w.Body)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/ignored"
 	httprecorder "github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/uploadform"
@@ -269,7 +270,10 @@ func (p *proxy) serveCommand(w *responseWriter, r *http.Request, command string,
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	c.warnOfIgnored(w.Header(), found)
+	if err := c.checkIgnored(w.Header(), found); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
 	ctx, cancel := c.withTimeout(r.Context())
 	defer cancel()
 	a := &response{w: w, spools: p.deps.Spools, encoding: encoding, element: found.element, text: encoding == encodingText,
@@ -283,6 +287,8 @@ func (p *proxy) serveCommand(w *responseWriter, r *http.Request, command string,
 		a.fail(c.explainTimeout(ctx, err))
 		return
 	}
-	c.warnOfParts(a, found)
+	if c.readsOneFile {
+		a.warn(ignored.Parts(c.upload))
+	}
 	a.finish()
 }

@@ -61,7 +61,6 @@ func (p *proxy) put(ctx context.Context, c *call, a *response) error {
 		return err
 	}
 	p.deps.Unpinned.ChargeFailed(ctx, stored.Load(), rec.err())
-	a.warn(c.fieldsWarning())
 	for _, change := range changes {
 		a.warn(change.warning)
 	}

@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
-// warnOfIgnored names the parts of a request for which Kubo's declaration of the command has no place.
+// warnOfIgnored names the parts of a request for which Kubo's declaration of the command has no place. Kubo
+// ignores them, and its clients send some.
 func warnOfIgnored(h http.Header, r *http.Request, call kuborpc.Call) {
 	lineage, err := commands.Root.Resolve(strings.Split(call.Name, "/"))
 	if err != nil {
@@ -36,13 +37,13 @@ func warnOfIgnored(h http.Header, r *http.Request, call kuborpc.Call) {
 			}
 		}
 	}
-	ignored.Query(h, declared, call.Options)
-	ignored.Doubled(h, doubled)
+	lost, _ := ignored.Query(declared, call.Options)
 	arguments := lineage[len(lineage)-1].Arguments
-	ignored.Surplus(h, surplusArgs(arguments, call.Args))
+	ignored.Warn(h, append(lost, ignored.Doubled(doubled), ignored.Surplus(surplusArgs(arguments, call.Args)))...)
 	media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if media != "multipart/form-data" || !slices.ContainsFunc(arguments, func(a cmds.Argument) bool { return a.Type == cmds.ArgFile || a.SupportsStdin }) {
-		ignored.Body(h, r)
+		body, _ := ignored.Body(r)
+		ignored.Warn(h, body)
 	}
 }
 

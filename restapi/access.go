@@ -25,7 +25,10 @@ func (s *server) serveOperation(w http.ResponseWriter, r *http.Request, o *entry
 		return
 	}
 	q := parseQuery(r, known)
-	warnOfIgnored(w.Header(), r, &o.Route, declared, q)
+	if err := checkIgnored(w.Header(), r, &o.Route, declared, q); err != nil {
+		s.fail(w, r, err)
+		return
+	}
 	if s.config.Auditor == nil || o.Scope != api.ScopeAdmin || o.Method == http.MethodGet || o.Audited {
 		o.serve(w, r, q)
 		return

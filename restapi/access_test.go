@@ -105,7 +105,7 @@ func TestAdministrativeChangesAreAudited(t *testing.T) {
 		status         int
 		want           string
 	}{
-		{ann, "DELETE", removal + "&undeclared=x", nil, 204, "user:ann admin DELETE " + removal},
+		{ann, "DELETE", removal + "&_=x", nil, 204, "user:ann admin DELETE " + removal},
 		{withScopes(api.ScopeAdmin), "POST", "/scrub", nil, 200, "token:1 admin POST /scrub"},
 		{ann, "DELETE", removal, api.ErrNotFound, 404, ""},
 		{withScopes(api.ScopeNode), "DELETE", removal, nil, 403, ""},

@@ -2,13 +2,11 @@ package restapi
 
 import (
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/ignored"
-	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/uploadform"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/param"
@@ -32,7 +30,7 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 	if params.Wrap && params.ExpectedSize == 0 && r.ContentLength >= api.MinShardSize { // without Wrap, it may have several roots
 		params.ExpectedSize = uint64(r.ContentLength)
 	}
-	form := uploadform.Watch(r, "multipart/mixed") // which MultipartReader accepts too
+	uploadform.Watch(r, "multipart/mixed").CheckFields = ignored.Stored // MultipartReader accepts that type too
 	body, err := r.MultipartReader()
 	if err != nil {
 		s.fail(w, r, api.Errorf(api.CodeInvalid, "the body must be multipart/form-data with one part per file: %w", err))
@@ -56,13 +54,7 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 	}
 	out.end(s.adder.Add(r.Context(), body, params, func(item api.AddedOutput) error {
 		if item.Missing != nil && !params.Partial { // only with no-pin
-			return api.Errorf(api.CodeInvalid, "%s, with partial=true", item.Warning)
-		}
-		if item.Cid.Defined() {
-			fields := ignored.Stored(form.Fields())
-			if item.Warning = strings.TrimSpace(item.Warning + " " + fields); out.lines == nil { // the headers are not sent yet
-				route.Warn(w.Header(), fields)
-			}
+			return api.Errorf(api.CodeInvalid, "%s, with partial=true or 'cluster-ctl add --partial'", item.Warning)
 		}
 		return writeItem(out, item, func(e *encoder, item api.AddedOutput) { e.value(item) })
 	}))

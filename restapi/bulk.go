@@ -256,11 +256,7 @@ func (b *bulkReader) lines() iter.Seq[api.BulkLine] {
 				line.Err = api.Errorf(api.CodeTooLarge, "the line exceeds %d bytes", api.MaxBulkLine)
 			case len(data) > 0 && err == nil:
 				line.RequestID = b.requestID(line.Line, data)
-				if line.Err = api.AsError(reported.UnmarshalBulkLine(data, &line)); line.Err == nil && line.Unpin {
-					b.warn(line.Line, ignored.OfUnpin(data))
-				} else if line.Err == nil {
-					b.warn(line.Line, ignored.OfPin(data, b.namespace))
-				}
+				line.Err = api.AsError(b.decode(data, &line))
 			}
 			if (tooLong || len(data) > 0 && err == nil) && !yield(line) {
 				return
@@ -275,6 +271,19 @@ func (b *bulkReader) lines() iter.Seq[api.BulkLine] {
 			}
 		}
 	}
+}
+
+// decode reads a line, and refuses or warns of its fields without effect.
+func (b *bulkReader) decode(data []byte, line *api.BulkLine) error {
+	if err := reported.UnmarshalBulkLine(data, line); err != nil {
+		return err
+	}
+	if line.Unpin {
+		return ignored.OfUnpin(data)
+	}
+	warning, err := ignored.OfPin(data, b.namespace)
+	b.warn(line.Line, warning)
+	return err
 }
 
 // read returns the next line. The last line needs no newline; io.EOF follows on the next call. A line

@@ -11,18 +11,24 @@ import (
 // clientWideParams are those that the Go client sends to every route, whether or not they apply.
 var clientWideParams = []string{route.NamespaceParam, "consistent", "local-read", "wait-index"}
 
-// warnOfIgnored names the parts of a request that its route, which has the parameters declared, does not read.
-func warnOfIgnored(h http.Header, r *http.Request, of *route.Route, declared []route.Param, q *query) {
-	values := q.values
-	if values == nil && q.err != nil {
-		ignored.InvalidQuery(h)
+// checkIgnored refuses or warns of the parts of a request that its route, which has the parameters declared, does not read.
+func checkIgnored(h http.Header, r *http.Request, of *route.Route, declared []route.Param, q *query) error {
+	if q.err != nil && ignored.DependsOnInput(of) {
+		return q.err
 	}
-	if r.Header.Get(headerEnd) != "" { // only the Go client always sends this header
-		values = maps.Clone(values)
-		for _, name := range clientWideParams {
+	if q.values == nil && q.err != nil {
+		ignored.Warn(h, ignored.InvalidQuery)
+	}
+	values := q.values
+	var needless []string
+	for _, name := range clientWideParams {
+		if values.Has(name) && !q.known[name] {
+			values, needless = maps.Clone(values), append(needless, name)
 			values.Del(name)
 		}
 	}
-	ignored.Query(h, declared, values)
-	ignored.Route(h, r, of)
+	if r.Header.Get(headerEnd) == "" { // only the Go client always sends this header
+		ignored.Warn(h, ignored.Unknown(needless))
+	}
+	return ignored.Check(h, r, of, declared, values)
 }

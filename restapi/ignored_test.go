@@ -2,6 +2,7 @@ package restapi_test
 
 import (
 	"bufio"
+	"encoding/json"
 	"fmt"
 	"io"
 	"mime/multipart"
@@ -21,13 +22,22 @@ func warningsOf(resp *http.Response) string {
 	return strings.Join(resp.Header.Values("X-Cluster-Warning"), "\n")
 }
 
-// warningsFor sends a request, and returns the warnings of the response. A body of unknown length is chunked.
+// refused begins the message of an error about input that would have no effect.
+const refused = "request refused: "
+
+// warningsFor sends a request, and returns the warnings of the response, or its message if it is refused for its
+// unused input. A body of unknown length is chunked.
 func warningsFor(t *testing.T, method, target string, body io.Reader, header http.Header) string {
 	t.Helper()
 	req := must(http.NewRequestWithContext(t.Context(), method, target, body))
 	req.Header = header
 	resp := must(http.DefaultClient.Do(req))
 	defer resp.Body.Close()
+	var failure struct{ Message string }
+	if resp.StatusCode == 400 && json.NewDecoder(resp.Body).Decode(&failure) == nil &&
+		(strings.HasPrefix(failure.Message, refused) || strings.HasPrefix(failure.Message, "invalid query string")) {
+		return failure.Message
+	}
 	return warningsOf(resp)
 }
 
@@ -41,6 +51,10 @@ func TestEveryRouteNamesWhatItIgnores(t *testing.T) {
 			got := warningsFor(t, r.Method, server+example(with), strings.NewReader(body), nil)
 			if !strings.Contains(got, want) || want == "" && got != "" {
 				t.Errorf("%s?%s %s: got the warnings %q, want %q", name(r), query, body, got, want)
+			}
+			writes := r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions
+			if writes && r.Scope != route.Public && strings.HasPrefix(want, `"`) && !strings.HasPrefix(got, refused) {
+				t.Errorf("%s?%s %s is not refused", name(r), query, body)
 			}
 		}
 		check(r.Example, "", "")
@@ -81,12 +95,11 @@ func TestOptionsInTheBodyOfAPin(t *testing.T) {
 		{"application/json", `{"name":"` + strings.Repeat("n", 1<<20) + `"}`, "body"},
 		{"application/json", " {}\n", ""},
 	} {
-		var got api.PinRequest
-		service := &fake.Service{OnPin: func(r api.PinRequest) (api.PinResult, error) { got = r; return api.PinResult{Warning: "its own"}, nil }}
-		resp, _ := ask(t, service, "POST", "/pins/"+cidA.String(), test.contentType, test.body)
-		warnings, own := strings.CutSuffix(warningsOf(resp), "its own")
-		if resp.StatusCode != 200 || got.Options.Name != "" || !own || !strings.Contains(warnings, test.want) || (warnings == "") != (test.want == "") {
-			t.Errorf("%.40s: %s, pinned with %+v, warnings %q", test.body, resp.Status, got.Options, warningsOf(resp))
+		pinned := false
+		service := &fake.Service{OnPin: func(api.PinRequest) (api.PinResult, error) { pinned = true; return api.PinResult{}, nil }}
+		resp, got := ask(t, service, "POST", "/pins/"+cidA.String(), test.contentType, test.body)
+		if pinned != (test.want == "") || (resp.StatusCode == 400) == pinned || !strings.Contains(strings.ReplaceAll(got, `\"`, `"`), test.want) {
+			t.Errorf("%.40s: %s %s, pinned: %t", test.body, resp.Status, got, pinned)
 		}
 	}
 	target := serve(t, exampleService()) + "/pins/" + cidA.String()
@@ -111,22 +124,36 @@ func formWith(fields map[string]string) (contentType, body string) {
 
 func TestFormFieldsOfAnAdd(t *testing.T) {
 	service := &fake.Service{OnAdd: func(upload *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
-		if err := emit(api.AddedOutput{Name: "f", Bytes: 1}); err != nil {
-			return err
+		for {
+			if _, err := upload.NextPart(); err == io.EOF {
+				return emit(api.AddedOutput{Name: "f", Cid: cidA})
+			} else if err != nil {
+				return err
+			}
 		}
-		for _, err := upload.NextPart(); err == nil; _, err = upload.NextPart() {
-		}
-		return emit(api.AddedOutput{Name: "f", Cid: cidA, Warning: "its own"})
 	}}
 	for _, query := range []string{"", "?progress=true", "?stream-channels=false"} {
 		contentType, body := formWith(map[string]string{"name": "mine"})
-		resp, got := ask(t, service, "POST", "/add"+query, contentType, body)
-		if resp.StatusCode != 200 || !strings.Contains(got, `\"name\"`) || !strings.Contains(got, "its own") {
+		if resp, got := ask(t, service, "POST", "/add"+query, contentType, body); resp.StatusCode != 400 || !strings.Contains(got, `\"name\"`) {
 			t.Errorf("%s: %s %s", query, resp.Status, got)
 		}
 		contentType, body = formWith(map[string]string{"file": "text as a file"})
-		if _, got := ask(t, service, "POST", "/add"+query, contentType, body); !strings.Contains(got, `"warning":"its own"`) {
+		if resp, got := ask(t, service, "POST", "/add"+query, contentType, body); resp.StatusCode != 200 {
 			t.Errorf("%s, with text in the field file: %s", query, got)
+		}
+		lone := "--b\r\nContent-Disposition: form-data; name=\"report\"\r\n\r\ntext\r\n--b--\r\n"
+		if resp, got := ask(t, service, "POST", "/add"+query, "multipart/form-data; boundary=b", lone); resp.StatusCode != 200 {
+			t.Errorf("%s, with only a field: %s", query, got)
+		}
+	}
+}
+
+// A listing that ignored a filter would name pins that the caller did not select.
+func TestMisspeltFilterFailsAListing(t *testing.T) {
+	server := serve(t, exampleService())
+	for target, want := range map[string]bool{"/allocations?nmae=a": true, "/pins?filter=pinned&filter=error": true, "/allocations?_=1": false, "/id?a=b": false} {
+		if got := warningsFor(t, "GET", server+target, nil, nil); strings.HasPrefix(got, refused) != want {
+			t.Errorf("%s: %q", target, got)
 		}
 	}
 }
@@ -137,12 +164,17 @@ func TestWarningsAreShortText(t *testing.T) {
 		query.Set(fmt.Sprint("b", i, strings.Repeat("\x00é", 100)), "1")
 		query[fmt.Sprint("meta-", i, strings.Repeat("\x00", 20))] = []string{"1", "2"}
 	}
+	for method, path := range map[string]string{"GET": "/id", "POST": "/pins/" + cidA.String()} {
+		got := warningsFor(t, method, serve(t, exampleService())+path+"?protect&"+query.Encode(), strings.NewReader(`{"`+strings.Repeat("k", 5000)+`":1}`), nil)
+		if len(got) > 2100 || !strings.Contains(got, `"a\r\nSet-Cookie: \x1b[2J\xff"`) {
+			t.Errorf("%s, %d bytes: %q", path, len(got), got)
+		}
+	}
 	service := &fake.Service{OnPin: func(api.PinRequest) (api.PinResult, error) {
 		return api.PinResult{Warning: "its\x00own " + strings.Repeat("é", 5000)}, nil
 	}}
-	resp, _ := ask(t, service, "POST", "/pins/"+cidA.String()+"?protect&"+query.Encode(), "", `{"`+strings.Repeat("k", 5000)+`":1}`)
-	got := warningsOf(resp)
-	if resp.StatusCode != 200 || len(got) > 2100 || !strings.Contains(got, `"a\r\nSet-Cookie: \x1b[2J\xff"`) || !strings.Contains(got, "its own") {
+	resp, _ := ask(t, service, "POST", "/pins/"+cidA.String(), "", "")
+	if got := warningsOf(resp); resp.StatusCode != 200 || len(got) > 2100 || !strings.Contains(got, "its own") {
 		t.Errorf("%s, %d bytes: %q", resp.Status, len(got), got)
 	}
 }
@@ -161,7 +193,8 @@ func TestParametersOfEveryRequest(t *testing.T) {
 func TestOptionsOfAnUnpinLine(t *testing.T) {
 	body := fmt.Sprintf(`{"unpin":%[1]q,"name":"stage","priority":"high","Force":true}`+"\n"+`{"unpin":%[1]q,"force":true}`, cidA)
 	_, got := ask(t, &fake.Service{OnBulk: echo(nil)}, "POST", "/pins", "application/x-ndjson", body)
-	if first, second, _ := strings.Cut(got, "\n"); !strings.Contains(first, `(\"priority\")`) || strings.Contains(first, "Force") || strings.Contains(second, "warning") {
+	if first, second, _ := strings.Cut(got, "\n"); !strings.Contains(first, `(\"priority\")`) || !strings.Contains(first, `"error"`) ||
+		strings.Contains(first, "Force") || strings.Contains(second, `"error"`) {
 		t.Error(got)
 	}
 }

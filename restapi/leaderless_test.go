@@ -59,7 +59,7 @@ func askUnrefreshed(service *fake.Service, request string) *httptest.ResponseRec
 func TestReadsWithoutALeader(t *testing.T) {
 	service := withOnePin(api.Errorf(api.CodeNoLeader, "no leader"))
 	for request, want := range map[string]int{
-		"GET /allocations/$B": 503, "GET /pins/$B": 503, "GET /allocations": 503, "GET /allocations?local=true": 503, "GET /pinlist": 503,
+		"GET /allocations/$B": 503, "GET /pins/$B": 503, "GET /allocations": 503, "GET /allocations?local=true": 400, "GET /pinlist": 503,
 		"GET /pins": 503, "GET /pins?cids=$A": 503, "GET /pins?local=false": 503, "POST /pins?dry-run=true": 503,
 		"GET /allocations/$A": 200, "GET /pins/$A": 200, "GET /id": 200, "GET /peers": 200,
 		"GET /allocations?local-read=true": 200, "GET /allocations/$B?local-read=true": 404, "GET /pins/$B?local-read=true": 200,

@@ -21,7 +21,7 @@ func TestPinFilters(t *testing.T) {
 	at := time.Date(2026, 11, 21, 10, 0, 0, 500_000_000, time.UTC)
 	for query, want := range map[string]api.PinFilter{
 		"":                       {},
-		"name=&meta=x&metal-a=b": {},
+		"name=":                  {},
 		"name=a%20b":             {Name: "a b"},
 		"name-prefix=%00%ff":     {NamePrefix: "\x00\xff"},
 		"meta-k=v&meta-a%3Db=":   {Meta: map[string]string{"k": "v", "a=b": ""}},
@@ -81,8 +81,9 @@ func TestWrongPinFilters(t *testing.T) {
 		"created-before=99999999999999":       `parameter created-before invalid`,
 		"created-before=0001-01-01T00:00:00Z": `parameter created-before invalid`,
 		"created-before=9223372036854775807":  `parameter created-before invalid`,
-		"meta-=v":                             "parameter meta- invalid: missing key",
-		"meta-a=1&meta-a=2":                   `parameter meta-a invalid: given 2 times`,
+		"meta-=v":                             `unknown parameters have no effect (\"meta-\")`,
+		"meta=x&metal-a=b":                    `unknown parameters have no effect (\"meta\", \"metal-a\")`,
+		"meta-a=1&meta-a=2":                   `repeated with different values (\"meta-a\")`,
 		"type=pins":                           `parameter type invalid: unknown pin type`,
 		"peer=me":                             `parameter peer invalid`,
 		"after=x":                             `parameter after invalid`,

@@ -90,7 +90,7 @@ func (s *server) entryOf(e operation.Endpoint, serve handler) entry {
 	readsQuery := e.Strict || len(e.All()) > 0
 	o := entry{e.Route, func(w http.ResponseWriter, r *http.Request, q *query) {
 		if e.Strict {
-			q.rejectUnread(r, e.Body != nil)
+			q.rejectUnread(r)
 		}
 		if readsQuery && q.err != nil {
 			s.fail(w, r, q.err)

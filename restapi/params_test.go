@@ -58,12 +58,11 @@ func TestWrongOptionsPinNothing(t *testing.T) {
 	}
 }
 
-// A misspelt dry-run unpins nothing. Unknown parameters are ignored, since clients and proxies add their
-// own.
+// A misspelt dry-run unpins nothing. The parameter with which browsers' libraries defeat caches is harmless.
 func TestMisspeltParameters(t *testing.T) {
 	unpinned := 0
 	service := &fake.Service{OnUnpin: func(api.UnpinRequest) (api.PinResult, error) { unpinned++; return api.PinResult{}, nil }}
-	for query, want := range map[string]int{"dry_run=true": 400, "DryRun=true": 400, "_=1764": 200, "meta-force=1": 200} {
+	for query, want := range map[string]int{"dry_run=true": 400, "DryRun=true": 400, "_=1764": 200, "dry=true": 400, "dry-run": 400} {
 		resp, body := ask(t, service, "DELETE", "/pins/"+cidA.String()+"?"+query, "", "")
 		if resp.StatusCode != want || (unpinned == 1) != (want == 200) {
 			t.Errorf("%s: %d %s, unpinned %d times", query, resp.StatusCode, body, unpinned)
@@ -78,25 +77,23 @@ func TestPinOptions(t *testing.T) {
 	for query, want := range map[string]api.PinOptions{
 		"":            {},
 		"mode=direct": {Mode: api.ModeDirect},
-		"replication=2&replication-min=1&replication-max=5":         {ReplicationFactorMin: 2, ReplicationFactorMax: 2},
+		"replication=2&replication-min=0&replication-max=2":         {ReplicationFactorMin: 2, ReplicationFactorMax: 2},
 		"replication-min=1&replication-max=5":                       {ReplicationFactorMin: 1, ReplicationFactorMax: 5},
 		"replication-min=2":                                         {ReplicationFactorMin: 2},
 		"replication=-1":                                            {ReplicationFactorMin: -1, ReplicationFactorMax: -1},
 		"user-allocations=" + peerB.String() + "," + peerA.String(): {UserAllocations: []peer.ID{peerB, peerA}},
-		"expire-at=2100-01-02T03:04:05Z&expire-in=1h":               {ExpireAt: later},
+		"expire-at=2100-01-02T03:04:05Z":                            {ExpireAt: later},
 		"expire-at=0001-01-01T00:00:00Z":                            {},
-		"meta-a=1&meta-b=x%3Dy&meta-=lost":                          {Metadata: map[string]string{"a": "1", "b": "x=y"}},
+		"meta-a=1&meta-b=x%3Dy":                                     {Metadata: map[string]string{"a": "1", "b": "x=y"}},
 		"pin-update=" + cidB.String():                               {PinUpdate: cidB},
 		"origins=" + origin:                                         {Origins: must(api.ParseOrigins([]string{origin}))},
-		"name=a+b&shard-size=7&zz=1":                                {Name: "a b", ShardSize: 7},
+		"name=a+b&shard-size=7":                                     {Name: "a b", ShardSize: 7},
 		// The defaults as an IPFS Cluster client sends them.
-		"name=&mode=recursive&replication-min=0&replication-max=0&shard-size=0&user-allocations=&expire-at=&pin-update=&origins=": {},
-		// Spellings that IPFS Cluster ignores.
-		"replication_factor_min=2&replication_factor_max=3&shard_size=7&user_allocations=a&expire_at=2100-01-02T03:04:05.000Z&pin_update=x&Name=n": {},
+		"name=&mode=recursive&replication-min=0&replication-max=0&shard-size=0&user-allocations=&expire-at=&pin-update=&origins=": {Mode: api.ModeRecursive},
+		// The spellings of IPFS Cluster's JavaScript client.
+		"replication_factor_min=2&replication_factor_max=3&shard_size=7&expire_at=2100-01-02T03:04:05.000Z&Name=n": {
+			ReplicationFactorMin: 2, ReplicationFactorMax: 3, ShardSize: 7, ExpireAt: later, Name: "n"},
 	} {
-		if want.Mode == "" {
-			want.Mode = api.ModeRecursive
-		}
 		for _, target := range []string{"/pins/" + cidA.String(), "/pins/ipfs/" + cidA.String()} {
 			var got api.PinRequest
 			service := &fake.Service{OnPin: func(r api.PinRequest) (api.PinResult, error) { got = r; return api.PinResult{}, nil }}
@@ -125,7 +122,7 @@ func TestAddParams(t *testing.T) {
 	for query, want := range map[string]api.AddParams{
 		"": base,
 		"recursive=true&hidden=false&shard=false&nocopy=false": base,
-		"no-copy=false&rawLeaves=true&cid_version=1":           base, // ignored by IPFS Cluster
+		"no-copy=false&rawLeaves=true&cid_version=1":           with(func(p *api.AddParams) { p.CidVersion, p.RawLeaves = 1, true }),
 		"cid-version=1":                   with(func(p *api.AddParams) { p.CidVersion, p.RawLeaves = 1, true }),
 		"cid-version=1&raw-leaves=false":  with(func(p *api.AddParams) { p.CidVersion = 1 }),
 		"hash=blake2b-256":                with(func(p *api.AddParams) { p.HashFun, p.CidVersion, p.RawLeaves = "blake2b-256", 1, true }),

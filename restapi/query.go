@@ -30,6 +30,9 @@ func parseQuery(r *http.Request, known parameters) *query {
 		q.err = api.Errorf(api.CodeInvalid, "invalid query string: %w", err)
 		return q
 	}
+	if known.respell(values) {
+		r.URL.RawQuery = values.Encode() // some handlers keep it
+	}
 	q.values, q.err = values, known.checkSpelling(values)
 	return q
 }
@@ -45,27 +48,44 @@ func newParamSet(list []route.Param) parameters {
 	return out
 }
 
-// checkSpelling rejects near misses of declared parameters, such as dry_run. Ignoring that one like
-// other unknown parameters would turn a dry run into a real unpin.
+// checkSpelling rejects near misses of declared parameters, such as dry_run.
 func (p parameters) checkSpelling(values url.Values) error {
 	for given := range values {
-		if p[given] || strings.HasPrefix(given, "meta-") { // the rest of the name is a user's key
-			continue
-		}
-		for name := range p {
-			if normalizeName(given) == normalizeName(name) && !slices.Contains(ipfsClusterParams, name) {
-				return api.Errorf(api.CodeInvalid, "unknown parameter %s; did you mean %s?", given, name)
-			}
+		if name := p.resembling(given); name != "" {
+			return api.Errorf(api.CodeInvalid, "unknown parameter %s; did you mean %s?", given, name)
 		}
 	}
 	return nil
 }
 
-// ipfsClusterParams are exempt from checkSpelling. IPFS Cluster ignores variant spellings of them,
-// and its clients send some, such as no-copy and replication_factor_min.
-var ipfsClusterParams = strings.Fields(`name mode replication replication-min replication-max shard-size
+// resembling returns the declared parameter of which given is a variant spelling, or "".
+func (p parameters) resembling(given string) string {
+	if p[given] || strings.HasPrefix(given, "meta-") { // the rest of the name is a user's key
+		return ""
+	}
+	normal := strings.Replace(normalizeName(given), "replicationfactor", "replication", 1)
+	for name := range p {
+		if normal == normalizeName(name) {
+			return name
+		}
+	}
+	return ""
+}
 
-	user-allocations expire-at meta-KEY pin-update origins format layout chunker raw-leaves
+// respell gives the variant spellings of ipfsClusterParams their declared names, and reports whether it found any.
+func (p parameters) respell(values url.Values) (changed bool) {
+	for given, list := range values {
+		if name := p.resembling(given); slices.Contains(ipfsClusterParams, name) {
+			values[name], changed = append(values[name], list...), true
+			delete(values, given)
+		}
+	}
+	return changed
+}
+
+// ipfsClusterParams have variant spellings that its clients send, such as no-copy and replication_factor_min.
+var ipfsClusterParams = strings.Fields(`name mode replication replication-min replication-max shard-size
+	user-allocations expire-at pin-update origins format layout chunker raw-leaves
 	cid-version hash wrap-with-directory local progress stream-channels no-pin recursive hidden
 	shard nocopy filter cids`)
 
@@ -114,16 +134,9 @@ func read[In any](q *query, params param.List[In], in In) In {
 	return in
 }
 
-// rejectUnread fails a request that has an unexpected body, or a parameter that is undeclared, empty or
-// repeated. Other routes ignore these, but here ignoring them could create a namespace without its
-// quota or a token without its expiry.
-func (q *query) rejectUnread(r *http.Request, takesBody bool) {
-	if q.err == nil && !takesBody && r.ContentLength != 0 {
-		var first [1]byte
-		if n, _ := r.Body.Read(first[:]); n > 0 {
-			q.err = api.Errorf(api.CodeInvalid, "this request takes no body; give its parameters in the query string")
-		}
-	}
+// rejectUnread fails a request that has a parameter that is undeclared, empty or repeated. Other routes take an empty
+// one for absent, but here that could create a namespace without its quota or a token without its expiry.
+func (q *query) rejectUnread(r *http.Request) {
 	for _, name := range slices.Sorted(maps.Keys(q.values)) {
 		switch values := q.values[name]; {
 		case q.err != nil:

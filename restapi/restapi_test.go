@@ -267,7 +267,7 @@ func TestStatuses(t *testing.T) {
 		{"POST", "/pins/" + a + "/recover", 503, `"reason":"no_leader"`},
 		{"POST", "/ipfs/gc", 200, `{"peer_map":{}}`},
 		{"POST", "/ipfs/gc?local=x", 400, `parameter local`},
-		{"POST", "/pins/" + a + "?unknown=1", 200, `"cid"`},
+		{"POST", "/pins/" + a + "?unknown=1", 400, "unknown parameters"},
 	} {
 		resp, body := ask(t, service, tc.method, tc.target, "", "")
 		if resp.StatusCode != tc.status || !strings.Contains(body, tc.has) || (tc.has == "" && body != "") {

@@ -75,7 +75,7 @@ func (s *server) peerOperations() []entry {
 		op("GET", "/capabilities", noParams(s.capabilities), route.Route{
 			Scope: route.AnyCredential,
 			Summary: "Lists this peer's routes and the query parameters that each supports. " +
-				"Unknown parameters only get a warning, so check here before you rely on a new one.",
+				"Peers of release 0.6 and earlier only warn of unknown parameters, so check here before you rely on a new one.",
 			Responses: []any{api.Capabilities{}}}),
 		custom(s, ops.Peers, s.listPeers),
 		op("POST", "/peers", noParams(s.addPeer), route.Route{

@@ -13,10 +13,10 @@ import (
 func TestParametersThatAnotherOverrides(t *testing.T) {
 	server, pin := serve(t, exampleService()), "POST /pins/"+cidA.String()
 	for request, want := range map[string]string{
-		pin + "?replication=3&replication-min=1&replication-max=2":           `with replication ("replication-max", "replication-min")`,
+		pin + "?replication=3&replication-min=1&replication-max=2":           refused + `these parameters have no effect with replication ("replication-max", "replication-min")`,
 		pin + "?replication=3&replication-min=0&replication-max=3":           "",
 		pin + "?replication-min=1&replication-max=2&expire-in=1h":            "",
-		pin + "?expire-in=1h&expire-at=2100-01-01":                           `with expire-at ("expire-in")`,
+		pin + "?expire-in=1h&expire-at=2100-01-01":                           refused + `these parameters have no effect with expire-at ("expire-in")`,
 		pin + "?shard-size=1MiB&shard=false":                                 `without shard or erasure ("shard-size")`,
 		pin + "?shard-size=1MiB&shard=true":                                  "",
 		pin + "?shard-size=1MiB&erasure=2%2B1":                               "",
@@ -71,7 +71,8 @@ func TestUnusedFieldsOfAPinLine(t *testing.T) {
 		listed + `,"namespace":"acme"`: `(\"namespace\")`,
 	} {
 		_, got := ask(t, &fake.Service{OnBulk: echo(nil)}, "POST", "/pins", "application/x-ndjson", fmt.Sprintf(`{"cid":%q,%s}`, cidA, fields))
-		if strings.Contains(got, `"error"`) || !strings.Contains(got, want) || want == "" && strings.Contains(got, "warning") {
+		fails := want != "" && !strings.Contains(fields, listed) // a listing may be copied to another namespace
+		if strings.Contains(got, `"error"`) != fails || !strings.Contains(got, want) || want == "" && strings.Contains(got, "warning") {
 			t.Errorf("%s: got %s, want the warning %s", fields, got, want)
 		}
 	}

@@ -64,7 +64,7 @@ func TestInvalidWebhookRequests(t *testing.T) {
 	const add = "POST /webhooks?url=https://app.example"
 	for request, want := range map[string]string{
 		"POST /webhooks": "http or https URL", add + "&types=pin": "unknown parameter", add + "&type=pinned": "unknown event type",
-		add + "&type=": "is empty", add + "&type=,": "parameter type", add + "&url=https://other.example": "2 times",
+		add + "&type=": "is empty", add + "&type=,": "parameter type", add + "&url=https://other.example": "is repeated",
 		add + "&namespace=*": "one namespace", add + "&namespace=acme&type=alert": "entire cluster",
 		"DELETE /webhooks/whsec_private": "invalid webhook ID", "GET /webhooks/1/failures": "invalid webhook ID",
 	} {

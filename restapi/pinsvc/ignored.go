@@ -1,6 +1,7 @@
 package pinsvc
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 
@@ -12,23 +13,23 @@ import (
 // metaItem is the form of the parameter meta that addMeta reads.
 var metaItem = route.Param{Name: "meta[KEY]"}
 
-// warnOfIgnored names the parts of a request that its route does not read.
-func warnOfIgnored(h http.Header, r *http.Request, of *route.Route) {
+// checkIgnored refuses or warns of the parts of a request that its route does not read.
+func checkIgnored(h http.Header, r *http.Request, of *route.Route) error {
 	declared := of.All()
 	if len(of.Params) > 0 { // the listing
 		declared = append(declared, metaItem)
 	}
 	query, err := url.ParseQuery(r.URL.RawQuery)
-	if err != nil {
-		ignored.InvalidQuery(h)
+	if err != nil && ignored.DependsOnInput(of) {
+		return ignored.Refusal(ignored.InvalidQuery)
+	} else if err != nil {
+		ignored.Warn(h, ignored.InvalidQuery)
 	}
-	ignored.Query(h, declared, query)
-	ignored.Route(h, r, of)
+	return ignored.Check(h, r, of, declared, query)
 }
 
-// warnOfIgnored names what the pin that was decoded from data has without effect.
-func (b pinBody) warnOfIgnored(h http.Header, data []byte) {
-	ignored.JSON[pinBody](h, data)
+// checkIgnored refuses the pin that was decoded from data if it would lose a field or an option. Origins are only hints.
+func (b pinBody) checkIgnored(h http.Header, data []byte) error {
 	var options, origins []string
 	for _, option := range api.Options {
 		for _, param := range option.Params {
@@ -42,6 +43,6 @@ func (b pinBody) warnOfIgnored(h http.Header, data []byte) {
 			origins = append(origins, text)
 		}
 	}
-	ignored.Warn(h, "these meta keys are stored but set no option (%s); use the REST API for those options", options)
-	ignored.Warn(h, "invalid origins have no effect (%s); give multiaddrs that end in /p2p/ID", origins)
+	ignored.Warn(h, ignored.Describe("invalid origins have no effect (%s); give multiaddrs that end in /p2p/ID", origins))
+	return cmp.Or(ignored.JSON[pinBody](data), ignored.Refusal(ignored.Describe("these meta keys set no option (%s); use the REST API for those options", options)))
 }

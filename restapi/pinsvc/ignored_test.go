@@ -2,6 +2,7 @@ package pinsvc_test
 
 import (
 	"fmt"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -12,11 +13,19 @@ func TestEveryRouteNamesWhatItIgnores(t *testing.T) {
 	for _, r := range pinsvc.Routes() {
 		path := strings.Replace(r.Path, "{requestid}", cidOf(1).String(), 1)
 		w := do(t, newFake(), r.Method, path+"?colour=red", fmt.Sprintf(`{"cid":%q,"size":1}`, cidOf(1)), nil)
-		got := w.Header().Values("X-Cluster-Warning")
-		if len(got) == 0 || !strings.Contains(got[0], `"colour"`) || !r.ReadsBody && len(got) != 2 {
-			t.Errorf("%s %s: %q", r.Method, r.Path, got)
+		got, harmless := complaints(w), r.Method == "GET" && len(r.Params) == 0
+		if !strings.Contains(got, `"colour"`) || (w.Code == 400) == harmless {
+			t.Errorf("%s %s: %d %q", r.Method, r.Path, w.Code, got)
 		}
 	}
+}
+
+// complaints returns the error of a bad request, or else the warnings.
+func complaints(w *httptest.ResponseRecorder) string {
+	if w.Code == 400 {
+		return strings.ReplaceAll(w.Body.String(), `\"`, `"`)
+	}
+	return strings.Join(w.Header().Values("X-Cluster-Warning"), "\n")
 }
 
 func TestIgnoredInputIsNamed(t *testing.T) {
@@ -43,8 +52,8 @@ func TestIgnoredInputIsNamed(t *testing.T) {
 		f := newFake()
 		do(t, f, "POST", "/pins", pin(""), nil)
 		w := do(t, f, test.method, test.target, test.body, nil)
-		got := strings.Join(w.Header().Values("X-Cluster-Warning"), "\n")
-		if w.Code >= 300 || !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
+		got, harmless := complaints(w), test.want == "" || test.want == `"status"` || strings.Contains(test.body, "/ip4/")
+		if (w.Code < 300) != harmless || !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
 			t.Errorf("%s %s %s: status %d, warnings %q", test.method, test.target, test.body, w.Code, got)
 		}
 	}

@@ -35,7 +35,7 @@ func TestOptionsInMeta(t *testing.T) {
 	if w.Code != 400 || !strings.Contains(w.Body.String(), "TAG=VALUE") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
-	if code := create(c, "/pins", `"holdfast-protect":"true"`); code != 202 || f.pins[c].Protect {
+	if code := create(c, "/pins", `"holdfast-protect":"true"`); code != 400 || f.pins[c].Protect {
 		t.Errorf("status %d: protected by who cannot take that back", code)
 	}
 }

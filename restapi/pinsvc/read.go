@@ -37,7 +37,9 @@ func readPin(w http.ResponseWriter, r *http.Request) (body pinBody, options api.
 	if options, err = body.options(); err != nil {
 		return body, options, "", err
 	}
-	body.warnOfIgnored(w.Header(), data)
+	if err := body.checkIgnored(w.Header(), data); err != nil {
+		return body, options, "", err
+	}
 	id, err = requestID(r, body)
 	return body, options, id, err
 }

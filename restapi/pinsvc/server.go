@@ -71,11 +71,13 @@ func New(service Service, config Config) http.Handler {
 			if refusal == nil && o.also != "" {
 				refusal = route.Permit(api.CallerOf(req.Context()), o.also)
 			}
+			if refusal == nil {
+				refusal = api.AsError(checkIgnored(w.Header(), req, &o.Route))
+			}
 			if refusal != nil {
 				s.fail(w, req, refusal)
 				return
 			}
-			warnOfIgnored(w.Header(), req, &o.Route)
 			o.serve(w, req)
 		}).Methods(methods...)
 	}

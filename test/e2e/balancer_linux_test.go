@@ -106,7 +106,7 @@ func TestAnyPeerServesAnyRequest(t *testing.T) {
 	})
 	limited := d.NewCustomer("dave", "--max-rate", "1")
 	t.Run("event source", func(t *testing.T) {
-		runBalanced(t, limited.Machine, `curl -fsS --fail-early -H 'Accept: text/event-stream' "$CLUSTER_URL/events?follow=false&n=[1-60]" | grep -c '^retry: '`)
+		runBalanced(t, limited.Machine, `curl -fsS --fail-early -H 'Accept: text/event-stream' "$CLUSTER_URL/events?follow=false&_=[1-60]" | grep -c '^retry: '`)
 	})
 	t.Run("dashboard", func(t *testing.T) { dashboardThroughBalancer(t, d) })
 	t.Run("restart", func(t *testing.T) { restartBehindBalancer(t, d) })

@@ -47,7 +47,7 @@ func pinOptions(names ...string) param.Param[api.PinOptions] {
 		for _, p := range option.Params {
 			if len(names) == 0 || slices.Contains(names, p.Name) {
 				docs = append(docs, route.Param{Name: p.Name, Kind: cmp.Or(renamed[p.Kind], route.Kind(p.Kind)), Description: p.Means,
-					Unused: UnusedPinOption(p.Name)})
+					Unused: UnusedPinOption(p.Name), Conflicts: PinOptionConflicts(p.Name)})
 			}
 		}
 	}

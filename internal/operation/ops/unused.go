@@ -31,6 +31,10 @@ func UnusedPinOption(name string) func(url.Values, string) string {
 	return nil
 }
 
+// PinOptionConflicts returns the route.Param.Conflicts of a parameter of api.Options. IPFS Cluster's clients send
+// shard-size with every add.
+func PinOptionConflicts(name string) bool { return name != "shard-size" }
+
 func withReplication(query url.Values, value string) string {
 	if both := query.Get("replication"); route.IsOn(value) && both != "" && both != value {
 		return "with replication"

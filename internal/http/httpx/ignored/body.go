@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
@@ -26,33 +25,20 @@ const (
 	unreadNames = "the fields of the request body have no effect (%s)" + bodyAdvice
 )
 
-// Route warns of the body of r, unless its route reads one. It waits for no body of a client without credentials.
-func Route(h http.Header, r *http.Request, of *route.Route) {
-	switch {
-	case of.Body != nil || of.ReadsBody:
-	case of.Scope != route.Public:
-		Body(h, r)
-	case r.ContentLength > 0:
-		route.Warn(h, unreadBody)
-	}
-}
-
-// Body warns if r has a body, and names the fields of a small form or JSON object. The body can still be read.
-func Body(h http.Header, r *http.Request) {
+// Body describes the body of r, unless it is empty, and names the fields of a small form or JSON object. The body can still be read.
+func Body(r *http.Request) (found string, hasFields bool) {
 	if r.ContentLength == 0 || r.Body == nil {
-		return
+		return "", false
 	}
 	if r.ContentLength > maxBody || r.Header.Get("Expect") != "" { // reading would ask the client to send it
-		route.Warn(h, unreadBody)
-		return
+		return unreadBody, false
 	}
 	start, _ := io.ReadAll(io.LimitReader(r.Body, maxBody)) // the route does not depend on its body
 	r.Body = readCloser{io.MultiReader(bytes.NewReader(start), r.Body), r.Body}
 	if names, parsed := fieldsOf(start, r.Header.Get("Content-Type")); parsed {
-		Warn(h, unreadNames, names)
-	} else {
-		route.Warn(h, unreadBody)
+		return Describe(unreadNames, names), len(names) > 0
 	}
+	return unreadBody, false
 }
 
 type readCloser struct {
@@ -93,12 +79,14 @@ func unknownKeys[T any](object []byte) []string {
 	return keys
 }
 
-// JSON warns of what decoding a valid JSON object into the struct T drops.
-func JSON[T any](h http.Header, object []byte) {
-	Warn(h, "unknown JSON fields have no effect (%s); check their spelling", unknownKeys[T](object))
-	if key, _, repeated := syntax.DuplicateKey(object); repeated {
-		Warn(h, "a JSON field is repeated (%s), which can lose its earlier value; give it once", []string{key})
+// JSON refuses a valid JSON object if decoding it into the struct T drops something.
+func JSON[T any](object []byte) error {
+	var repeated []string
+	if key, _, found := syntax.DuplicateKey(object); found {
+		repeated = []string{key}
 	}
+	return Refusal(Describe("unknown JSON fields have no effect (%s); check their spelling", unknownKeys[T](object)),
+		Describe("a JSON field is repeated (%s), which can lose its earlier value; give it once", repeated))
 }
 
 // unpinLine has the keys of a bulk line that apply to an unpin.
@@ -109,10 +97,10 @@ type unpinLine struct {
 	Confirm string `json:"confirm"`
 }
 
-// OfUnpin returns the warning for a valid bulk line that unpins, or "".
-func OfUnpin(line []byte) string {
+// OfUnpin refuses a valid bulk line that unpins, if it has fields that may be meant to narrow that down.
+func OfUnpin(line []byte) error {
 	if !bytes.Contains(line, []byte(",")) {
-		return ""
+		return nil
 	}
-	return describe("an unpin line takes only name, force and confirm, so its other fields have no effect (%s)", unknownKeys[unpinLine](line))
+	return Refusal(Describe("an unpin line takes only name, force and confirm, so its other fields have no effect (%s); omit them", unknownKeys[unpinLine](line)))
 }

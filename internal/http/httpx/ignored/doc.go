@@ -1,3 +1,3 @@
-// Package ignored finds the parts of a request that its route does not read, and names them in the warnings of
-// the response. It never changes what a request does.
+// Package ignored finds the parts of a request that its route does not read. It refuses the request if that could
+// lose or expose something, or give a wrong result, and otherwise names them in the warnings of the response.
 package ignored

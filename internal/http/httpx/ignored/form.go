@@ -2,7 +2,6 @@ package ignored
 
 import (
 	"mime/multipart"
-	"net/http"
 	"regexp"
 	"slices"
 )
@@ -13,21 +12,21 @@ const maxParts = 16
 // contentField matches the names under which clients send content that has no file name.
 var contentField = regexp.MustCompile(`^(|data|path|(file|dir)-?\d*)(\?.*)?$`)
 
-// Stored returns the warning for the fields of a form whose every part is stored as content.
-func Stored(fields []string) string {
-	return describe("form fields set no options (%s), and their values were stored as content"+bodyAdvice,
-		slices.DeleteFunc(fields, contentField.MatchString))
+// Stored refuses the fields in a form of several parts, each of which would be stored as content.
+func Stored(fields []string) error {
+	return Refusal(Describe("form fields set no options (%s), and their values would be stored as content"+bodyAdvice,
+		slices.DeleteFunc(slices.Clone(fields), contentField.MatchString)))
 }
 
-// Skipped is like Stored if only the parts with a file name are stored.
+// Skipped describes the fields of a form, if only the parts with a file name are stored.
 func Skipped(fields []string) string {
-	return describe("form fields without a file name have no effect (%s)", fields)
+	return Describe("form fields without a file name have no effect (%s)", fields)
 }
 
-// Parts warns of the remaining parts of a form, of which a route reads only the first.
-func Parts(h http.Header, form *multipart.Reader) {
+// Parts describes the remaining parts of a form, of which a route reads only the first.
+func Parts(form *multipart.Reader) string {
 	names, _ := partNames(form) // the route does not depend on them
-	Warn(h, "only the first part of the form is read, so the others have no effect (%s)", names)
+	return Describe("only the first part of the form is read, so the others have no effect (%s)", names)
 }
 
 func partNames(form *multipart.Reader) (names []string, _ error) {

@@ -79,6 +79,8 @@ type Param struct {
 	// Unused, if not nil, gets a query that has the parameter, and its value. It returns the condition under which
 	// that has no effect, such as "with count", or "".
 	Unused func(query url.Values, value string) string
+	// Conflicts means that the result then differs from what the parameter asks for, so the request is refused.
+	Conflicts bool
 }
 
 // IsOn reports whether a parameter's value is neither empty nor a spelling of zero or false.

@@ -26,6 +26,9 @@ const (
 // symbolic link that cannot be stored. It finds the same parts as mime/multipart, up to that parser's first error.
 type Form struct {
 	io.ReadCloser
+	// CheckFields, if set before the first read, gets the fields so far of a form with several parts. Reading fails with its error.
+	CheckFields func(fields []string) error
+
 	delimiter []byte // a line ending, two hyphens and the boundary; nil after the last part
 	newline   string // of all delimiters, which the first one decides
 	unscanned []byte
@@ -34,6 +37,7 @@ type Form struct {
 	lines     bufio.Reader
 	inLink    bool // the current part is a symbolic link
 	partBytes int  // of its content, so far
+	parts     int
 	err       error
 
 	mu     sync.Mutex
@@ -135,13 +139,14 @@ func (f *Form) note(header textproto.MIMEHeader) {
 	media, _, _ := mime.ParseMediaType(header.Get("Content-Type"))
 	f.inLink = media == "application/symlink"
 	_, options, err := mime.ParseMediaType(header.Get("Content-Disposition"))
-	if _, isFile := options["filename"]; isFile || err != nil {
-		return
-	}
+	_, isFile := options["filename"]
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.fields) < maxFields && !slices.Contains(f.fields, options["name"]) {
+	if !isFile && err == nil && len(f.fields) < maxFields && !slices.Contains(f.fields, options["name"]) {
 		f.fields = append(f.fields, options["name"])
+	}
+	if f.parts++; f.parts > 1 && len(f.fields) > 0 && f.CheckFields != nil && f.err == nil {
+		f.err = f.CheckFields(f.fields)
 	}
 }
 
