@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
@@ -28,7 +29,8 @@ type Files struct {
 }
 
 // AddPaths uploads local files and calls emit for every output, like Add. If a file cannot be read,
-// nothing is pinned. A file that changes meanwhile is stored as it was read, and the Warning of the
+// nothing is pinned. If one changes meanwhile, the upload and its outputs begin again, and the third
+// attempt fails. A file that keeps growing is stored as far as it was read, and the Warning of the
 // last output names it. Temporary files that vanish and an unreadable lost+found are left out.
 func (c *Client) AddPaths(ctx context.Context, files Files, params api.AddParams, emit func(api.AddedOutput) error) error {
 	files.Follow = files.Follow || params.Format == "car"
@@ -77,9 +79,12 @@ func (f Files) Check() error { return f.form().Check() }
 // Size returns the total bytes of file content that AddPaths would read, not counting Stdin and URLs.
 func (f Files) Size() (total int64, err error) { return f.form().Size() }
 
+// settle is how long a file that has just been written must rest. It delays programs that write a file and add it.
+const settle = 20 * time.Millisecond
+
 func (f Files) form() filetree.Form {
 	include := func(_, below string, _ bool) bool { return slices.Contains(f.Include, path.Base(below)) }
-	return filetree.Form{Options: filetree.Options{Hidden: f.Hidden, Include: include}, Paths: f.Paths, Recursive: f.Recursive, Follow: f.Follow,
+	return filetree.Form{Options: filetree.Options{Hidden: f.Hidden, Include: include, Settle: settle}, Paths: f.Paths, Recursive: f.Recursive, Follow: f.Follow,
 		Stdin: f.Stdin, Progress: f.Progress}
 }
 

@@ -165,7 +165,7 @@ func Run(ctx context.Context, cluster Cluster, o Options) (Result, error) {
 	return r.result, nil
 }
 
-// scanAndStore starts over when files change. The last scan stores files that are still being written as they are.
+// scanAndStore starts over when files change. The last scan stores files that still grow as they are, and fails if one is rewritten.
 func (r *run) scanAndStore(ctx context.Context, format *dagbuild.Format) (err error) {
 	var vanished []string
 	var copySince time.Time
@@ -182,7 +182,7 @@ func (r *run) scanAndStore(ctx context.Context, format *dagbuild.Format) (err er
 			r.tree.spool.close()
 		}
 		deleted := errors.Is(err, filetree.ErrDeleted)
-		if scans == maxScans || !deleted && !errors.Is(err, errChanged) && !errors.Is(err, fs.ErrNotExist) {
+		if scans == maxScans || !deleted && !errors.Is(err, errChanged) && !errors.Is(err, filetree.ErrChanged) && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		r.deleted = r.deleted || deleted

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"hash/maphash"
-	"os"
 	"path"
 	"strings"
 	"time"
@@ -72,7 +71,7 @@ func localError(err error) error {
 	return api.Errorf(e.Code, "cannot sync: %w", cmp.Or(e.Err, err))
 }
 
-func (s *scanner) File(name string, file *os.File) error {
+func (s *scanner) File(name string, file *filetree.File) error {
 	s.path, s.offset, s.copying = file.Name(), 0, false
 	if !s.copySince.IsZero() {
 		if info, err := file.Stat(); err == nil && info.ModTime().After(s.copySince) && s.copied+info.Size() <= maxCopiedBytes {

@@ -87,12 +87,24 @@ func testTorn(t *testing.T, u *user) {
 	}
 	good := u.sync()
 	u.expect(len(good.Warnings) == 0, "complete at the second scan", good)
-	files := client.Files{Paths: []string{u.Path}, Recursive: true, Progress: func(int64) { u.write("f", nil) }}
-	var outputs []api.AddedOutput
-	check(t, u.AddPaths(t.Context(), files, u.Params, func(out api.AddedOutput) error { outputs = append(outputs, out); return nil }))
-	if len(outputs) != 2 || outputs[0].Warning != "" || !strings.Contains(outputs[1].Warning, `f" changed`) {
-		t.Errorf("add: %+v", outputs)
+
+	size := 400 << 10
+	rewrite := func() { size++; u.writeRandom("f", size) }
+	u.Progress = func(p Progress) {
+		if !p.Sending && p.Blocks == 1 {
+			rewrite()
+		}
 	}
+	for _, u.Force = range []bool{false, true} {
+		if _, err := u.try(); !errors.Is(err, filetree.ErrChanged) {
+			t.Errorf("a file that is rewritten in every scan: %v", err)
+		}
+	}
+	files := client.Files{Paths: []string{u.Path}, Recursive: true, Progress: func(int64) { rewrite() }}
+	if err := u.AddPaths(t.Context(), files, u.Params, func(api.AddedOutput) error { return nil }); !errors.Is(err, filetree.ErrChanged) {
+		t.Errorf("add: %v", err)
+	}
+	u.wantVersions(good.Cid)
 }
 
 func testUnbuilt(t *testing.T, u *user) {

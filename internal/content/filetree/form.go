@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // Form is the body of an add. The fields beside Options and Incomplete are those of client.Files.
@@ -31,17 +32,43 @@ type Form struct {
 	Progress          func(bytes int64)
 	// Incomplete, if set, gets the warnings of Report.Incomplete, if there are any, before the form ends.
 	Incomplete func(warnings []string)
+	// Again, if set, is called before a request is repeated.
+	Again func()
 }
 
-// Send calls request with the form, which ends with an error if a file cannot be read.
+const (
+	maxReads = 3 // of files that keep changing
+	// maxReadForGrowth is the most bytes that are read again because a file grew, in case its writer is about to finish.
+	maxReadForGrowth = 256 << 20
+)
+
+// Send calls request with the form, which ends with an error if a file cannot be read. If a file changed meanwhile, it
+// calls request again, and in the end fails with ErrChanged.
 func (f Form) Send(ctx context.Context, request func(body io.Reader, contentType string) error) (warnings []string, _ error) {
-	roots, err := f.roots()
-	if err != nil {
-		return nil, err
+	for reads := 1; ; reads++ {
+		roots, err := f.roots()
+		if err != nil {
+			return nil, err
+		}
+		last := reads == maxReads || slices.ContainsFunc(roots, root.isStream)
+		warnings, err = f.sendOnce(ctx, roots, reads == 1 && !last, request)
+		if last || !errors.Is(err, ErrChanged) {
+			return warnings, err
+		}
+		if f.Again != nil {
+			f.Again()
+		}
+		if !backoff.Sleep(ctx, time.Duration(4*reads)*f.Settle) { // lets the writer finish
+			return nil, context.Cause(ctx)
+		}
 	}
+}
+
+func (f Form) sendOnce(ctx context.Context, roots []root, refuseGrowth bool, request func(io.Reader, string) error) (warnings []string, err error) {
 	reading, stop := context.WithCancelCause(ctx)
 	r, w := io.Pipe()
 	parts := newFormWriter(f, w)
+	parts.refuseGrowth = refuseGrowth
 	done := make(chan error, 1)
 	go func() {
 		err := parts.writeRoots(reading, roots)
@@ -51,7 +78,7 @@ func (f Form) Send(ctx context.Context, request func(body io.Reader, contentType
 	err = request(r, parts.form.FormDataContentType())
 	r.CloseWithError(ErrRequestEnded)
 	stop(ErrRequestEnded)
-	if err != nil && slices.ContainsFunc(roots, func(r root) bool { return r.stdin || r.pipe }) {
+	if err != nil && slices.ContainsFunc(roots, root.isStream) {
 		// A read from a terminal or pipe cannot be interrupted, so do not wait for the writer.
 		select {
 		case read := <-done:
@@ -147,6 +174,8 @@ type root struct {
 	web        *url.URL // if set, path is empty
 	link       string   // the target, if path is a symbolic link
 }
+
+func (r root) isStream() bool { return r.stdin || r.pipe }
 
 // roots validates the paths before anything is sent.
 func (f Form) roots() ([]root, error) {
@@ -253,6 +282,8 @@ type formWriter struct {
 	warnings   []string
 	incomplete []string  // some of warnings
 	lastFlush  time.Time // time of the last periodic flush
+
+	refuseGrowth bool // up to maxReadForGrowth
 }
 
 func newFormWriter(files Form, to io.Writer) *formWriter {
@@ -284,6 +315,9 @@ func (f *formWriter) writeRoots(ctx context.Context, roots []root) error {
 		if err != nil {
 			return err
 		}
+		if report.Changed && f.refuseGrowth && f.read <= maxReadForGrowth {
+			return changed(r.path)
+		}
 		f.note(report)
 	}
 	if f.files.Incomplete != nil && len(f.incomplete) > 0 {
@@ -307,15 +341,14 @@ func (f *formWriter) stdin() error {
 	if in == nil {
 		in = os.Stdin
 	}
-	read := func() error { return f.content("", flushingReader{in, f.out}) }
 	file, ok := in.(*os.File)
 	if !ok {
-		return read()
+		return f.content("", flushingReader{in, f.out})
 	}
-	_, warning, err := watchRead(file, read)
-	if warning != "" {
+	got, err := watchRead(file, func(source *File) error { return f.content("", flushingReader{source, f.out}) })
+	if got.grew {
 		var r reporter
-		r.warnIncomplete(file.Name(), warning)
+		r.warnIncomplete(file.Name(), grewWarning)
 		f.note(r.report())
 	}
 	return err
@@ -332,7 +365,7 @@ func (f *formWriter) pipe(r root) error {
 }
 
 // File implements Visitor.
-func (f *formWriter) File(name string, file *os.File) error { return f.content(name, file) }
+func (f *formWriter) File(name string, file *File) error { return f.content(name, file) }
 
 // Symlink implements Visitor.
 func (f *formWriter) Symlink(name, target string) error {

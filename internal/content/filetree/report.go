@@ -11,7 +11,7 @@ import (
 type Report struct {
 	Warnings   []string
 	Incomplete []string   // those of Warnings that say that the content may be partial
-	Changed    bool       // some of Incomplete are not about Open
+	Changed    bool       // a file grew, so some of Incomplete are not about Open
 	Open       []OpenFile // those that count as incomplete only because a program has them open
 	DotFiles   string     // a warning that names those that were left out, or ""
 	Vanished   []string   // paths of the entries that were listed, and gone when their turn came

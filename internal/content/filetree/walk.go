@@ -18,7 +18,7 @@ import (
 
 // Visitor receives the entries of a tree. Each name is a path with slashes that begins with the name of the root.
 type Visitor interface {
-	File(name string, file *os.File) error
+	File(name string, file *File) error
 	Symlink(name, target string) error
 	// Directory must call visitEntries, which visits at most that many entries in the order of their names.
 	Directory(name string, entries int, visitEntries func() error) error
@@ -67,7 +67,7 @@ func Below(root, at string) string {
 	return filepath.ToSlash(below)
 }
 
-// Walk visits the file, symbolic link or directory at a path. After an error, such as ErrDeleted, the caller must
+// Walk visits the file, symbolic link or directory at a path. After an error, such as ErrChanged or ErrDeleted, the caller must
 // discard all that was visited.
 func Walk(ctx context.Context, at, name string, o Options, v Visitor) (Report, error) {
 	info, err := os.Lstat(at)

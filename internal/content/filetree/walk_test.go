@@ -41,12 +41,13 @@ func TestChangesDuringARead(t *testing.T) {
 		want    error
 		warning string
 	}{
-		"truncated":   {func() error { return os.Truncate("d/a", 0) }, nil, `a" changed`},
-		"overwritten": {func() error { return write("d/a", "y", time.Now()) }, nil, `a" changed`},
-		"appended":    {func() error { return write("d/a", "xy", time.Now()) }, nil, `a" grew`},
+		"truncated":             {func() error { return os.Truncate("d/a", 0) }, ErrChanged, ""},
+		"overwritten":           {func() error { return write("d/a", "y", time.Now()) }, ErrChanged, ""},
+		"appended":              {func() error { return write("d/a", "xy", time.Now()) }, nil, `a" grew`},
+		"overwritten with more": {func() error { return write("d/a", "yy", time.Now()) }, ErrChanged, ""},
 		"swapped for its like": {func() error {
 			return errors.Join(os.CopyFS("copy", os.DirFS("d")), os.Rename("d", "old"), os.Rename("copy", "d"))
-		}, nil, `"d" was replaced`},
+		}, ErrChanged, ""},
 		"renamed over":       {func() error { return os.Rename("new/a", "d/a") }, nil, ""},
 		"file vanished":      {func() error { return os.Remove("d/b") }, nil, `b" vanished`},
 		"directory vanished": {func() error { return os.RemoveAll("d/c") }, nil, `c" vanished`},
@@ -58,13 +59,14 @@ func TestChangesDuringARead(t *testing.T) {
 			t.Chdir(t.TempDir())
 			check(t, write("d/a", "x", old), write("d/b", "x", old), write("d/c/e", "x", old), write("new/a", "new", old))
 			var failed error
-			warnings, err := send(t, Form{Progress: func(read int64) {
+			form := newFormWriter(Form{Progress: func(read int64) {
 				if read == 1 {
 					failed = c.change()
 				}
-			}})
-			if check(t, failed); !errors.Is(err, c.want) || !strings.Contains(warnings, c.warning) {
-				t.Errorf("got %v, and the warnings %q", err, warnings)
+			}}, io.Discard)
+			report, err := Walk(t.Context(), "d", "d", Options{}, form)
+			if check(t, failed); !errors.Is(err, c.want) || !strings.Contains(strings.Join(report.Warnings, "\n"), c.warning) {
+				t.Errorf("got %v, and the warnings %q", err, report.Warnings)
 			}
 		})
 	}
@@ -73,10 +75,10 @@ func TestChangesDuringARead(t *testing.T) {
 func TestFileThatIsReadBetweenTwoWrites(t *testing.T) {
 	t.Chdir(t.TempDir())
 	synctest.Test(t, func(t *testing.T) {
-		check(t, write("d/a", "x", time.Now()))
-		time.AfterFunc(time.Second/2, func() { _ = os.Truncate("d/a", 2) })
-		if warnings, err := send(t, Form{Options: Options{Settle: time.Second}}); err != nil || !strings.Contains(warnings, `a" grew`) {
-			t.Errorf("got %q, %v", warnings, err)
+		check(t, write("f", "x", time.Now()))
+		time.AfterFunc(time.Second/2, func() { _ = write("f", "xy", time.Now()) })
+		if got, err := receive(t.Context(), Form{Options: Options{Settle: time.Second}}); err != nil || got != "xy" {
+			t.Errorf("got %q, %v", got, err)
 		}
 	})
 }
