@@ -40,10 +40,14 @@ type marker struct {
 type Options struct {
 	// Cache is a local directory for temporary files and a copy of the indexes. It can be deleted when unused.
 	Cache string
-	// Create makes Open start an archive in an empty target, unless the cache knows of one on a disk that is not mounted.
+	// Create makes Open start an archive in an empty target, unless the cache knows that the target has had one.
 	Create bool
-	Warn   func(string)     // may be nil
-	Now    func() time.Time // may be nil
+	// MayCreate, if not nil, is asked before the cache. Its error ends Open.
+	MayCreate func() error
+	// Restart says that the target was emptied on purpose, so that Create need not ask the cache.
+	Restart bool
+	Warn    func(string)     // may be nil
+	Now     func() time.Time // may be nil
 }
 
 // Archive is a content backup in a target. It is safe for concurrent use.
@@ -111,18 +115,18 @@ func (a *Archive) openUnmarked(ctx context.Context) error {
 			return fmt.Errorf("%s has no backup but other files, such as %q; choose an empty directory or prefix", a.target, object.Name)
 		}
 	}
-	hadArchive, err := a.checkEmptied()
-	if err == nil {
-		err = a.writeMarker(ctx)
+	if a.options.MayCreate != nil {
+		if err := a.options.MayCreate(); err != nil {
+			return err
+		}
 	}
-	switch {
-	case err != nil:
+	if err := a.checkUnknown(); err != nil && !a.options.Restart {
 		return err
-	case hadArchive:
-		a.options.Warn(fmt.Sprintf("%s had a backup and is now empty, so a new backup starts there; if you did not empty it, check its disk or bucket", a.target))
-	default:
-		a.options.Warn(fmt.Sprintf("%s was empty, so a new backup starts there", a.target))
 	}
+	if err := a.writeMarker(ctx); err != nil {
+		return err
+	}
+	a.options.Warn(fmt.Sprintf("%s was empty, so a new backup starts there", a.target))
 	return nil
 }
 

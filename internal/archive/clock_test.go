@@ -2,7 +2,6 @@ package archive
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -19,29 +18,29 @@ func runAt(t *testing.T, a *Archive, c *cluster, writes uint64, skew time.Durati
 	return run(t, a, c).ID
 }
 
-func findLatest(t *testing.T, a *Archive) (latest api.BackupSnapshot, warnings string) {
+// wantNoLatest checks that the archive leaves the choice to the user, and that it names each of the parts.
+func wantNoLatest(t *testing.T, a *Archive, parts ...string) {
 	t.Helper()
-	a.options.Warn = func(text string) { warnings += text + "\n" }
-	latest, err := a.Find(t.Context(), Latest)
-	check(t, err)
-	return latest, warnings
+	_, err := a.Find(t.Context(), Latest)
+	for _, part := range append(parts, remedyChoose) {
+		wantError(t, err, part)
+	}
 }
 
-func TestLatestWarnsIfAnotherMayBeNewer(t *testing.T) {
+func TestNoLatestIfAnotherMayBeNewer(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		first, second time.Duration
 		writes        uint64
 		corrupt       []int
-		want          string // the warning
-		older         bool   // the first snapshot is taken
+		want          string // the error
 	}{
-		"newest corrupt":          {corrupt: []int{1}, want: "may be the latest", older: true},
+		"newest corrupt":          {corrupt: []int{1}, want: "may be the latest"},
 		"oldest corrupt":          {first: -day, corrupt: []int{0}},
-		"future and corrupt":      {first: day, corrupt: []int{1}, want: "may be the latest", older: true},
+		"future and corrupt":      {first: day, corrupt: []int{1}, want: "may be the latest"},
 		"oldest in the future":    {first: day, writes: 1, want: "log index"},
 		"future with equal index": {first: day, want: "in the future"},
-		"newest in the past":      {second: -day, writes: 1, want: "log index", older: true},
+		"newest in the past":      {second: -day, writes: 1, want: "log index"},
 		"newest in the future":    {second: day, writes: 1},
 		"reader behind":           {first: day, second: day},
 	} {
@@ -52,14 +51,10 @@ func TestLatestWarnsIfAnotherMayBeNewer(t *testing.T) {
 			for _, i := range test.corrupt {
 				m.flip(snapshotName(ids[i]), 30)
 			}
-			got, warnings := findLatest(t, open(t, m))
-			if got.ID != ids[1] && !test.older || got.ID != ids[0] && test.older {
-				t.Errorf("got %s of %v", got.ID, ids)
-			}
-			for _, part := range append(ids, test.want) {
-				if test.want != "" && !strings.Contains(warnings, part) || test.want == "" && strings.Contains(warnings, remedyChoose) {
-					t.Fatalf("the warnings are %q, want %q and both IDs", warnings, test.want)
-				}
+			if test.want != "" {
+				wantNoLatest(t, open(t, m), append(ids, test.want)...)
+			} else if got, err := open(t, m).Find(t.Context(), Latest); err != nil || got.ID != ids[1] {
+				t.Errorf("got %s of %v: %v", got.ID, ids, err)
 			}
 		})
 	}

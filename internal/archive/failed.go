@@ -93,15 +93,15 @@ func (a *Archive) warnOfFailed(ctx context.Context, ids ...string) error {
 	return err
 }
 
-// preferGood returns the snapshots that passed their last check, or all if none has. It warns if the last did not.
-func (a *Archive) preferGood(ctx context.Context, all []api.BackupSnapshot) ([]api.BackupSnapshot, error) {
+// checkLatestSucceeded fails if the last of the snapshots is marked.
+func (a *Archive) checkLatestSucceeded(ctx context.Context, all []api.BackupSnapshot) error {
 	failed, err := a.listFailed(ctx)
-	good := failed.others(all)
-	if len(good) == 0 {
-		return all, a.warnOfFailed(ctx, idsOf(all)...)
+	last, choice := all[len(all)-1].ID, ""
+	if !failed[last] {
+		return err
 	}
-	if last := inLogOrder(all)[len(all)-1].ID; failed[last] {
-		a.options.Warn(fmt.Sprintf("snapshot %s is not taken for the latest, because its backup failed or has not finished; %s", last, remedyChoose))
+	if good := failed.others(all); len(good) > 0 {
+		choice = ", and the last that succeeded made " + good[len(good)-1].ID
 	}
-	return good, err
+	return fmt.Errorf("the latest snapshot, %s, is from a backup that failed or has not finished%s; %s", last, choice, remedyChoose)
 }

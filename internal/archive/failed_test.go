@@ -35,9 +35,7 @@ func failLastCheck(t *testing.T) (c *cluster, m *memory, good string, failed api
 func TestFailedSnapshotIsNotTheLatest(t *testing.T) {
 	t.Parallel()
 	c, m, good, failed := failLastCheck(t)
-	if latest, warnings := findLatest(t, open(t, m)); latest.ID != good || !strings.Contains(warnings, failed.ID) {
-		t.Errorf("the latest is %s, and the warnings are %q", latest.ID, warnings)
-	}
+	wantNoLatest(t, open(t, m), good, failed.ID)
 	a, warnings := open(t, m), ""
 	a.options.Warn = func(text string) { warnings += text }
 	_, err := a.Find(t.Context(), failed.ID)
@@ -90,9 +88,10 @@ func TestBackupKilledInItsLastCheckIsNotGood(t *testing.T) {
 	_, _ = open(t, m).Backup(t.Context(), c, BackupOptions{Recipients: []string{"me"}})
 	m.before = nil
 	a := open(t, m)
-	if latest, warnings := findLatest(t, a); latest.ID != good || killed == "" || !strings.Contains(warnings, killed) {
-		t.Errorf("the latest is %s, and the warnings are %q", latest.ID, warnings)
+	if killed == "" {
+		t.Fatal("the backup wrote no snapshot")
 	}
+	wantNoLatest(t, a, good, killed)
 	if result, err := a.Prune(t.Context(), keepOne); err != nil || len(result.Removed) > 0 {
 		t.Errorf("a prune removed %v: %v", result.Removed, err)
 	}
@@ -108,7 +107,7 @@ func TestBackupToAWriteOnceTargetIsGood(t *testing.T) {
 	c, m := newCluster(1), newMemory()
 	m.before = m.writeOnce
 	made := run(t, open(t, m), c)
-	if latest, warnings := findLatest(t, open(t, m)); latest.ID != made.ID || warnings != "" {
-		t.Errorf("the latest is %s, and the warnings are %q", latest.ID, warnings)
+	if latest, err := open(t, m).Find(t.Context(), Latest); err != nil || latest.ID != made.ID {
+		t.Errorf("the latest is %s: %v", latest.ID, err)
 	}
 }

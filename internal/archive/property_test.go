@@ -113,7 +113,7 @@ func (r *trial) backupTo(to target.Target) error {
 			c.absent[c.pin(c.leaf(100), -1)] = pick(r, api.CodeNotFound, api.CodeUnavailable)
 		}
 	}
-	snapshot, err := r.open(to).Backup(r.t.Context(), c, BackupOptions{})
+	snapshot, err := r.open(to).Backup(r.t.Context(), c, BackupOptions{SkipSecrets: true})
 	if err != nil {
 		return err
 	}
@@ -226,7 +226,7 @@ func (r *trial) checkFiles() {
 		}
 	}
 	newest := r.saved[len(r.saved)-1].ID
-	if latest, warnings := findLatest(r.t, r.open(r.target)); latest.ID != newest && !strings.Contains(warnings, newest) {
-		r.t.Fatalf("the older snapshot %s is taken for the latest, and the warnings are %q", latest.ID, warnings)
+	if latest, err := r.open(r.target).Find(r.t.Context(), Latest); latest.ID != newest && (err == nil || !strings.Contains(err.Error(), remedyChoose)) {
+		r.t.Fatalf("the latest is %q, want %s: %v", latest.ID, newest, err)
 	}
 }

@@ -152,17 +152,19 @@ func (a *Archive) Find(ctx context.Context, part string) (api.BackupSnapshot, er
 	if err != nil {
 		return api.BackupSnapshot{}, err
 	}
-	if len(all) == 0 {
+	if len(all) == 0 && len(corrupt) > 0 {
+		return api.BackupSnapshot{}, fmt.Errorf("every snapshot in %s is corrupt; use another copy of the backup, or import its packs with 'ipfs dag import'", a.target)
+	} else if len(all) == 0 {
 		return api.BackupSnapshot{}, fmt.Errorf("%s has no snapshot; 'cluster-ctl backup run' makes one, or finishes an interrupted one", a.target)
 	}
 	if part == Latest {
 		if slices.ContainsFunc(all, func(s api.BackupSnapshot) bool { return s.Cluster != all[0].Cluster }) {
 			return api.BackupSnapshot{}, fmt.Errorf("%s has snapshots of several clusters; choose one from 'cluster-ctl backup ls'", a.target)
 		}
-		if all, err = a.preferGood(ctx, all); err != nil {
+		if err := a.checkLatestSucceeded(ctx, all); err != nil {
 			return api.BackupSnapshot{}, err
 		}
-		return a.latestOf(all, corrupt), nil
+		return latestOf(all, corrupt, a.options.Now())
 	}
 	id, err := matchID(idsOf(all), part)
 	if err != nil {
@@ -180,29 +182,28 @@ func inLogOrder(all []api.BackupSnapshot) []api.BackupSnapshot {
 	return slices.SortedStableFunc(slices.Values(all), func(x, y api.BackupSnapshot) int { return cmp.Compare(x.Index, y.Index) })
 }
 
-const remedyChoose = "to take another, give its ID from 'cluster-ctl backup ls'"
+const remedyChoose = "give the ID of the one that you want, from 'cluster-ctl backup ls'"
 
-// latestOf returns the last of one cluster's snapshots by time, except those dated in the future that are not also
-// last in the log. It warns if another may be newer.
-func (a *Archive) latestOf(all []api.BackupSnapshot, corrupt []string) api.BackupSnapshot {
-	limit := a.options.Now().Add(clockTolerance)
-	future := func(s api.BackupSnapshot) bool { return s.Time.After(limit) }
-	last, highest := all[len(all)-1], inLogOrder(all)[len(all)-1]
-	if past := slices.DeleteFunc(slices.Clone(all), future); future(last) && len(past) > 0 && past[len(past)-1].Index >= highest.Index {
-		misdated := last
-		last = past[len(past)-1]
-		a.options.Warn(fmt.Sprintf("snapshot %s is dated in the future but has no higher log index, so %s is taken for the latest; %s", misdated.ID, last.ID, remedyChoose))
-	} else if highest.Index > last.Index {
-		a.options.Warn(fmt.Sprintf("snapshot %s is taken for the latest by its time, but %s has the highest log index, "+
-			"as after a wrong clock or a forced recovery; %s", last.ID, highest.ID, remedyChoose))
-	}
+// latestOf returns the last of one cluster's snapshots, unless another may be newer.
+func latestOf(all []api.BackupSnapshot, corrupt []string, now time.Time) (api.BackupSnapshot, error) {
+	future := func(s api.BackupSnapshot) bool { return s.Time.After(now.Add(clockTolerance)) }
+	last := all[len(all)-1]
 	second := last.ID[:strings.LastIndex(last.ID, "-")]
-	for _, id := range corrupt {
+	for _, id := range slices.Backward(corrupt) {
 		if id > second || future(last) {
-			a.options.Warn(fmt.Sprintf("snapshot %s may be the latest, but is corrupt, so %s is taken; %s", id, last.ID, remedyChoose))
+			return api.BackupSnapshot{}, fmt.Errorf("snapshot %s may be the latest, but is corrupt, and the newest readable one is %s; %s", id, last.ID, remedyChoose)
 		}
 	}
-	return last
+	for _, other := range slices.Backward(inLogOrder(all)) {
+		switch {
+		case other.Index > last.Index:
+			return api.BackupSnapshot{}, fmt.Errorf("snapshot %s has the latest time, but %s has the highest log index, "+
+				"as after a wrong clock or a forced recovery; %s", last.ID, other.ID, remedyChoose)
+		case other.Index == last.Index && future(last) && !future(other):
+			return api.BackupSnapshot{}, fmt.Errorf("snapshot %s is dated in the future, so %s may be the latest; %s", last.ID, other.ID, remedyChoose)
+		}
+	}
+	return last, nil
 }
 
 func idsOf(snapshots []api.BackupSnapshot) []string {

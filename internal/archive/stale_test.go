@@ -12,6 +12,6 @@ func TestBackupOfAPeerThatCannotCatchUpFails(t *testing.T) {
 		_, err := a.Backup(t.Context(), c, BackupOptions{})
 		wantError(t, err, "--local-read")
 		_, err = a.Find(t.Context(), "")
-		wantError(t, err, "there is no snapshot")
+		wantError(t, err, "has no snapshot")
 	})
 }
