@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,7 +31,8 @@ type BackupSchedule struct {
 
 	Region         string          `json:"region,omitempty"`           // of the bucket
 	CACert         string          `json:"ca_cert,omitempty"`          // further trusted certificates, as PEM
-	Recipients     []string        `json:"recipients,omitempty"`       // public keys to which the secrets are encrypted; without any they are omitted
+	Recipients     []string        `json:"recipients,omitempty"`       // public keys to which the secrets are encrypted
+	SkipSecrets    bool            `json:"skip_secrets,omitempty"`     // omit the secrets; a cluster that has any needs this or a recipient
 	BytesPerSecond uint64          `json:"bytes_per_second,omitempty"` // bandwidth limit; 0 means none
 	Keep           BackupRetention `json:"keep,omitzero"`              // without it nothing is pruned
 }
@@ -44,6 +47,8 @@ func (s BackupSchedule) Validate() error {
 		return Errorf(CodeInvalid, "a backup schedule needs a target and the ID of its archive; 'cluster-ctl backup schedule set' creates one")
 	case s.EverySeconds < uint64(MinBackupInterval.Seconds()) || s.EverySeconds > uint64(MaxBackupInterval.Seconds()):
 		return Errorf(CodeInvalid, "the time between backups is %d s; use between a minute and 366 days", s.EverySeconds)
+	case s.SkipSecrets && len(s.Recipients) > 0:
+		return Errorf(CodeInvalid, "a schedule cannot both have recipients and skip the secrets; give one of them")
 	case s.Keep.Within < 0:
 		return Errorf(CodeInvalid, "the time for which snapshots are kept is negative; use a positive one")
 	}
@@ -60,10 +65,60 @@ type BackupCredentials struct {
 // Format implements fmt.Formatter.
 func (BackupCredentials) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, "(secret)") }
 
-// BackupScheduleRequest sets the backup schedule.
+// BackupScheduleRequest sets the backup schedule. An option that has its zero value stays as it is.
 type BackupScheduleRequest struct {
 	BackupSchedule
 	Credentials BackupCredentials `json:"credentials,omitzero"`
+
+	Reset Reset `json:"-"` // of BackupScheduleOptions
+}
+
+// BackupScheduleOptions returns the names that BackupScheduleRequest.Reset can clear.
+func BackupScheduleOptions() []string { return slices.Sorted(maps.Keys(new(BackupSchedule).resets())) }
+
+func (s *BackupSchedule) resets() map[string]func() {
+	return map[string]func(){
+		"archive":      func() { s.Archive = "" },
+		"recipient":    func() { s.Recipients = nil },
+		"skip-secrets": func() { s.SkipSecrets = false },
+		"s3-region":    func() { s.Region = "" },
+		"s3-cacert":    func() { s.CACert = "" },
+		"limit-rate":   func() { s.BytesPerSecond = 0 },
+		"keep":         func() { s.Keep = BackupRetention{} },
+		"keep-last":    func() { s.Keep.Last = 0 },
+		"keep-daily":   func() { s.Keep.Daily = 0 },
+		"keep-weekly":  func() { s.Keep.Weekly = 0 },
+		"keep-monthly": func() { s.Keep.Monthly = 0 },
+		"keep-within":  func() { s.Keep.Within = 0 },
+	}
+}
+
+// Over returns r with the options of the current schedule that it neither gives nor clears. A recipient and
+// SkipSecrets replace each other, and credentials stay only with their target. Errors have code invalid.
+func (r BackupScheduleRequest) Over(current BackupScheduleRequest) (BackupScheduleRequest, error) {
+	if r.Reset.All {
+		current = BackupScheduleRequest{}
+	}
+	for _, option := range r.Reset.Clear {
+		reset, known := current.resets()[option]
+		if !known {
+			return r, Errorf(CodeInvalid, "cannot clear %.40q; use %s", option, strings.Join(BackupScheduleOptions(), ", "))
+		}
+		reset()
+	}
+	if r.Target = cmp.Or(r.Target, current.Target); r.Target == current.Target {
+		r.Credentials = cmp.Or(r.Credentials, current.Credentials)
+	}
+	if len(r.Recipients) == 0 && !r.SkipSecrets {
+		r.Recipients, r.SkipSecrets = current.Recipients, current.SkipSecrets
+	}
+	r.Archive, r.EverySeconds = cmp.Or(r.Archive, current.Archive), cmp.Or(r.EverySeconds, current.EverySeconds)
+	r.Region, r.CACert = cmp.Or(r.Region, current.Region), cmp.Or(r.CACert, current.CACert)
+	r.BytesPerSecond = cmp.Or(r.BytesPerSecond, current.BytesPerSecond)
+	given, kept := r.Keep, current.Keep
+	r.Keep = BackupRetention{Last: cmp.Or(given.Last, kept.Last), Daily: cmp.Or(given.Daily, kept.Daily),
+		Weekly: cmp.Or(given.Weekly, kept.Weekly), Monthly: cmp.Or(given.Monthly, kept.Monthly), Within: cmp.Or(given.Within, kept.Within)}
+	return r, nil
 }
 
 // BackupStatus describes the scheduled backups.

@@ -9,13 +9,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
-// SetBackupSchedule sets or replaces the schedule of content backups. The archive must exist.
+// SetBackupSchedule sets the schedule of content backups, or changes the options that req gives. The archive must exist.
 func (c *Client) SetBackupSchedule(ctx context.Context, req api.BackupScheduleRequest) (api.BackupStatus, error) {
 	body, err := json.Marshal(req)
 	if err != nil {
 		return api.BackupStatus{}, err
 	}
-	return invoke(ctx, c.sender, ops.SetBackupSchedule, ops.ScheduleBody{JSON: body})
+	return invoke(ctx, c.sender, ops.SetBackupSchedule, ops.ScheduleBody{JSON: body, Reset: req.Reset})
 }
 
 // RemoveBackupSchedule removes the schedule, or returns an error with code not_found. The snapshots stay.

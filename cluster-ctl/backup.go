@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"os"
 	"path/filepath"
@@ -43,11 +44,16 @@ func targetFlags() []cli.Flag {
 	}
 }
 
-func targetConfig(c *cli.Context) (config target.Config, err error) {
+var errNoTarget = usagef("--target or CLUSTER_CTL_BACKUP_TARGET is required: a directory, or s3:https://HOST/BUCKET; " +
+	"'cluster-ctl backup status' shows the target of the schedule")
+
+func givenTarget(c *cli.Context) string { return strings.TrimSpace(c.String("target")) }
+
+// targetConfig returns what the flags and the environment say about a location.
+func targetConfig(c *cli.Context, location string) (config target.Config, err error) {
 	secret := func(name string) string { return strings.TrimSpace(os.Getenv(name)) }
-	if config.Location = strings.TrimSpace(c.String("target")); config.Location == "" {
-		return config, usagef("--target or CLUSTER_CTL_BACKUP_TARGET is required: a directory, or s3:https://HOST/BUCKET; " +
-			"'cluster-ctl backup status' shows the target of the schedule")
+	if config.Location = location; location == "" {
+		return config, errNoTarget
 	}
 	if text := c.String("limit-rate"); text != "" {
 		if config.BytesPerSecond, err = syntax.Size(strings.TrimSuffix(text, "/s")); err != nil {
@@ -73,12 +79,17 @@ func (p *program) warnOfUnusedTargetFlags(c *cli.Context, config target.Config) 
 	}
 }
 
-// openArchive opens the backup that targetFlags name. With create, an empty target becomes one.
-func (p *program) openArchive(c *cli.Context, create bool) (*archive.Archive, error) {
-	config, err := targetConfig(c)
+// openArchive opens the existing backup that targetFlags name.
+func (p *program) openArchive(c *cli.Context) (*archive.Archive, error) {
+	config, err := targetConfig(c, givenTarget(c))
 	if err != nil {
 		return nil, err
 	}
+	return p.openTarget(c, config, archive.Options{})
+}
+
+// openTarget adds the cache and the warnings to options.
+func (p *program) openTarget(c *cli.Context, config target.Config, options archive.Options) (*archive.Archive, error) {
 	p.warnOfUnusedTargetFlags(c, config)
 	opened, err := target.Open(config)
 	if err != nil {
@@ -93,7 +104,28 @@ func (p *program) openArchive(c *cli.Context, create bool) (*archive.Archive, er
 	if err != nil {
 		return nil, err
 	}
-	return archive.Open(c.Context, opened, archive.Options{Cache: cache, Create: create, Warn: warn})
+	options.Cache, options.Warn = cache, warn
+	return archive.Open(c.Context, opened, options)
+}
+
+// openOrStart is like openTarget, but an empty target becomes a backup, unless it is known to have had one.
+func (p *program) openOrStart(c *cli.Context, config target.Config) (*archive.Archive, error) {
+	return p.openTarget(c, config, archive.Options{Create: true, MayCreate: func() error {
+		status, _ := p.cluster.BackupStatus(c.Context) // a backup must work without a leader; the cache still guards the target
+		if status.Schedule == nil || status.Schedule.Target != absoluteTarget(config.Location) {
+			return nil
+		}
+		return fmt.Errorf("%s had the backup of the schedule and is now empty; check that its disk is mounted. "+
+			"To start a new backup there, run 'cluster-ctl backup schedule set --clear archive'", status.Schedule.Target)
+	}})
+}
+
+// absoluteTarget returns a location as a schedule has it. A peer refuses a path that stays relative.
+func absoluteTarget(location string) string {
+	if path, err := filepath.Abs(location); err == nil && location != "" && !target.IsS3(location) {
+		return path
+	}
+	return location
 }
 
 // backupCacheDir expands a leading ~, which a shell leaves in quotes and after "=".
@@ -124,6 +156,7 @@ func recipientFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringSliceFlag{Name: "recipient", Usage: "include the keys and webhooks, encrypted to this age or SSH public `KEY`; can be repeated"},
 		&cli.StringFlag{Name: "recipients-file", TakesFile: true, Usage: "like --recipient, for each line of `FILE`"},
+		&cli.BoolFlag{Name: "skip-secrets", Usage: "leave out the keys and webhooks; a cluster that has any needs this or a recipient"},
 	}
 }
 
@@ -149,6 +182,9 @@ func backupRecipients(c *cli.Context) (keys []string, err error) {
 	}
 	if len(keys) == 0 {
 		return nil, nil
+	}
+	if c.Bool("skip-secrets") {
+		return nil, usagef("--skip-secrets cannot be combined with a recipient")
 	}
 	if _, err := secrets.ParseRecipients(keys); err != nil {
 		return nil, usagef("%v", err)

@@ -31,7 +31,7 @@ func (p *program) backupLs(c *cli.Context) error {
 	if c.NArg() > 1 || c.NArg() == 0 && c.Bool("incomplete") {
 		return usagef("expected one snapshot, such as 'latest'")
 	}
-	backup, err := p.openArchive(c, false)
+	backup, err := p.openArchive(c)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (p *program) backupVerify(c *cli.Context) error {
 			return err
 		}
 	}
-	backup, err := p.openArchive(c, false)
+	backup, err := p.openArchive(c)
 	if err != nil {
 		return err
 	}
@@ -149,7 +149,7 @@ func (p *program) backupPrune(c *cli.Context) error {
 		return err
 	}
 	p.warnOfRetention(c, keep, time.Now())
-	backup, err := p.openArchive(c, false)
+	backup, err := p.openArchive(c)
 	if err != nil {
 		return err
 	}

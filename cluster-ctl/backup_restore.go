@@ -30,7 +30,8 @@ func backupRestoreCommand(p *program) *cli.Command {
 		Description: "SNAPSHOT is an ID from 'backup ls'; the default is the latest, if all are of one cluster. The global flag --namespace restores only that namespace. " +
 			"A restore removes nothing: it adds pins with their content, and waits until they are pinned. Existing pins keep their options. " +
 			"It first lists what was withdrawn or changed since the snapshot. What was withdrawn stays so, unless you give --revert. " +
-			"To resume, run it again.\n\n" +
+			"The exit code is then 4, unless you give --keep-changes. To resume, run it again.\n\n" +
+			"Nothing is restored into a cluster that is more open than the saved one, unless you give --allow-open.\n\n" +
 			"A pin that is incomplete or corrupt in the snapshot, denied, or without a place does not stop the others. " +
 			"It is named, and the exit code is 4.\n\n" + targetHelp + "\n\nExample:\n" +
 			"  cluster-ctl backup restore --target /mnt/backup --identity key.txt --restore-tokens",
@@ -43,6 +44,7 @@ func backupRestoreCommand(p *program) *cli.Command {
 			&cli.BoolFlag{Name: "skip-tokens", Usage: "restore no API tokens"},
 			&cli.BoolFlag{Name: "keep-changes", Usage: importer.KeepChangesUsage},
 			&cli.StringSliceFlag{Name: "revert", Usage: importer.RevertUsage},
+			&cli.BoolFlag{Name: "allow-open", Usage: importer.AllowOpenUsage},
 			&cli.BoolFlag{Name: "drill", Usage: "leave out what acts outside this cluster: IPNS names, published pinsets and webhooks"},
 			&cli.BoolFlag{Name: "take-over", Usage: "the original cluster is gone: let the IPNS names and published pinsets override its records"},
 			&cli.IntFlag{Name: "replication-min", Aliases: []string{"rmin"}, Usage: "override the minimum `NUMBER` of replicas (-1: every peer)"},
@@ -85,7 +87,7 @@ func restoreOptions(c *cli.Context) (o restore.Options, err error) {
 	}
 	o = restore.Options{From: c.String("from-namespace"), Into: c.String("namespace"), SkipSecrets: c.Bool("skip-secrets"), ExtendExpiry: c.Duration("extend-expiry"),
 		RestoreTokens: c.Bool("restore-tokens"), SkipTokens: c.Bool("skip-tokens"), DryRun: c.Bool("dry-run"), WaitTimeout: c.Duration("wait-timeout")}
-	o.Drill, o.TakeOver = c.Bool("drill"), c.Bool("take-over")
+	o.Drill, o.TakeOver, o.AllowOpen = c.Bool("drill"), c.Bool("take-over"), c.Bool("allow-open")
 	if o.Choices, err = importer.ParseChoices(c.StringSlice("revert"), c.Bool("keep-changes")); err != nil {
 		return o, usagef("%v", err)
 	}
@@ -125,7 +127,7 @@ func (p *program) backupRestore(c *cli.Context) error {
 	if options.DryRun {
 		p.warnOfUnused(c, "with --dry-run", "wait-timeout")
 	}
-	opened, err := p.openArchive(c, false)
+	opened, err := p.openArchive(c)
 	if err != nil {
 		return err
 	}
@@ -144,9 +146,9 @@ func (p *program) backupRestore(c *cli.Context) error {
 		options.Progress, options.Waiting = display.progress("restored", p.Bytes), display.progress("pinned", p.Things)
 	}
 	fmt.Fprintf(display, "snapshot %s of %s\n", snapshot.ID, snapshot.Time.UTC().Format("2006-01-02 15:04:05 UTC"))
-	if snapshot.Secrets > 0 && snapshot.Files.Secrets == "" && len(options.Cids) == 0 {
+	if snapshot.Secrets > 0 && snapshot.Files.Secrets == "" && options.WantsSecrets() {
 		all, _ := opened.Snapshots(c.Context) // only for a hint
-		p.warn(omittedSecrets(snapshot, all))
+		return fmt.Errorf("nothing was changed: %s; add --skip-secrets to restore the rest", omittedSecrets(snapshot, all))
 	}
 	options.Now, options.Written, options.DistinctBytes = p.now(c), snapshot.Time, snapshot.Bytes
 	summary, err := restore.Run(c.Context, reader, p.cluster.In(api.AllNamespaces), options)
@@ -159,13 +161,28 @@ func (p *program) backupRestore(c *cli.Context) error {
 			_ = show.JSON(p.Err, change) // there is nowhere to report a write error
 		}
 	}
-	if err := printResult(&p.Screen, restoreReport{snapshot.ID, options.DryRun, summary}, err, writeRestoreReport); err != nil || summary.Failures == 0 {
+	if err := printResult(&p.Screen, restoreReport{snapshot.ID, options.DryRun, summary}, err, writeRestoreReport); err != nil {
 		return err
 	}
-	return &incompleteBackupError{english.Plural(int(summary.Failures), "item", "") + " named above cannot be restored completely", exitIncomplete}
+	return restoreOutcome(summary)
 }
 
-// omittedSecrets returns the warning for a snapshot without secrets. all are the snapshots, oldest first.
+// restoreOutcome returns an error if a restore that has run to its end has left something out.
+func restoreOutcome(summary restore.Summary) error {
+	var problems []string
+	if summary.Failures > 0 {
+		problems = append(problems, english.Plural(int(summary.Failures), "item", "")+" named above cannot be restored completely")
+	}
+	if summary.Shortfall != nil {
+		problems = append(problems, summary.Shortfall.Error())
+	}
+	if problems == nil {
+		return nil
+	}
+	return &incompleteBackupError{strings.Join(problems, "; "), exitIncomplete}
+}
+
+// omittedSecrets describes a snapshot without secrets. all are the snapshots, oldest first.
 func omittedSecrets(snapshot api.BackupSnapshot, all []api.BackupSnapshot) string {
 	text := fmt.Sprintf("the snapshot was made without --recipient, so it lacks the cluster's %d IPNS names and webhooks", snapshot.Secrets)
 	for _, other := range slices.Backward(all) {
@@ -183,6 +200,9 @@ func writeRestoreReport(w io.Writer, r restoreReport) {
 	}
 	fmt.Fprintf(w, "%s %d of %d pins: %d with %s of content, %d whose content the cluster has\n", verb, r.Pinned+r.Complete,
 		r.Pins, r.Pinned, humanize.IBytes(r.Bytes), r.Complete)
+	if r.Skipped > 0 {
+		fmt.Fprintf(w, "skipped pins: %d; they or their namespace were withdrawn since the snapshot\n", r.Skipped)
+	}
 	if r.Namespaces+r.Tokens+r.Records+r.Secrets > 0 {
 		fmt.Fprintf(w, "namespaces: %d, tokens: %d, records: %d, IPNS names and webhooks: %d\n", r.Namespaces, r.Tokens, r.Records, r.Secrets)
 	}

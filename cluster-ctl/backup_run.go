@@ -17,8 +17,8 @@ func backupRunCommand(p *program) *cli.Command {
 		Name:  "run",
 		Usage: "Make a snapshot of all pins and their content",
 		Description: "Copies only the blocks that the target lacks, so an interrupted run resumes when it is repeated. An empty target " +
-			"becomes a backup. The command needs the scope admin.\n\n" +
-			"Content is not encrypted. The keys of IPNS names and the webhooks are included only with a recipient.\n\n" +
+			"becomes a backup, unless it has had one. The command needs the scope admin.\n\n" +
+			"Content is not encrypted. The keys of IPNS names and the webhooks are, so a cluster that has any needs a recipient or --skip-secrets.\n\n" +
 			"If the cluster cannot supply all blocks of a pin, the snapshot is saved all the same, and the exit code is 4, or 5 if a peer that did not answer may have them.\n\n" +
 			targetHelp + "\n\nExample:\n  cluster-ctl backup run --target /mnt/backup --recipients-file backup-key.pub",
 		Flags:  append(targetFlags(), recipientFlags()...),
@@ -42,7 +42,8 @@ func (p *program) backupRun(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := targetConfig(c); err != nil {
+	config, err := targetConfig(c, givenTarget(c))
+	if err != nil {
 		return err
 	}
 	for _, err := range p.cluster.BackupBlocks(c.Context, nil) { // fails at once for a wrong address or token, before the target is touched
@@ -53,14 +54,17 @@ func (p *program) backupRun(c *cli.Context) error {
 	if _, err := p.cluster.Count(c.Context, api.PinFilter{}); err != nil { // and so does a peer without a leader
 		return err
 	}
-	backup, err := p.openArchive(c, true)
+	backup, err := p.openOrStart(c, config)
 	if err != nil {
 		return err
 	}
 	report, done := p.byteProgress("copied")
-	snapshot, err := backup.Backup(c.Context, p.cluster, archive.BackupOptions{Recipients: recipients, Progress: report, LocalRead: c.Bool("local-read")})
+	snapshot, err := backup.Backup(c.Context, p.cluster, archive.BackupOptions{Recipients: recipients, SkipSecrets: c.Bool("skip-secrets"),
+		Progress: report, LocalRead: c.Bool("local-read")})
 	done()
-	if err != nil {
+	if err == archive.ErrNoRecipient {
+		return err
+	} else if err != nil {
 		return fmt.Errorf("the backup did not finish, and the next run reuses the packs that were uploaded: %w", err)
 	}
 	if err := show.One(&p.Screen, snapshot, show.SavedSnapshot); err != nil {
@@ -68,9 +72,6 @@ func (p *program) backupRun(c *cli.Context) error {
 	}
 	if snapshot.Stale {
 		p.Notef("warning: the peer has no leader, so the snapshot may lack the latest changes")
-	}
-	if snapshot.Secrets > 0 && len(recipients) == 0 {
-		p.Notef("warning: the snapshot lacks the cluster's keys and webhooks (%d); include them with --recipient", snapshot.Secrets)
 	}
 	return p.reportIncomplete(c.Context, backup, snapshot)
 }

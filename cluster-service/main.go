@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
 	"github.com/holdfast-ipfs/holdfast/internal/version"
@@ -138,7 +139,13 @@ func noArguments(c *cli.Context) error {
 func dirFlag() *cli.StringFlag {
 	return &cli.StringFlag{Name: "dir", Aliases: []string{"d"},
 		Usage: "the peer's data directory, `DIR`", EnvVars: []string{"CLUSTER_DIR"}, Value: defaultDir(),
-		DefaultText: "~/.holdfast, or " + serviceDir + " if you own it, are not root and have no ~/.holdfast"}
+		DefaultText: "~/.holdfast, or " + serviceDir + " if you own it, are not root and have no ~/.holdfast",
+		Action: func(_ *cli.Context, dir string) error {
+			if err := config.CheckDirectory(dir); err != nil {
+				return fmt.Errorf("--dir or CLUSTER_DIR: %w", err)
+			}
+			return nil
+		}}
 }
 
 func setFlag() *cli.StringSliceFlag {

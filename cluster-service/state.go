@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
@@ -61,8 +62,9 @@ func (p program) openPinset(c *cli.Context) (admin.Pinset, error) {
 	if err != nil {
 		return nil, err
 	}
-	return admin.OpenPinset(c.Context, loaded,
-		admin.Replication{Min: settings.ReplicationMin, Max: settings.ReplicationMax, HoldVersion: settings.HoldVersion, RecordKinds: daemon.RecordKinds()})
+	restrictions := join.RestrictionsOf(settings.Config, datadir.ClusterUsers(loaded.Dir).InUse())
+	return admin.OpenPinset(c.Context, loaded, admin.Replication{Min: settings.ReplicationMin, Max: settings.ReplicationMax,
+		HoldVersion: settings.HoldVersion, RecordKinds: daemon.RecordKinds(), Restrictions: restrictions})
 }
 
 // withPinset returns an action that opens the pinset and calls do.
@@ -97,6 +99,9 @@ func (o pinsetRun) export(c *cli.Context) error {
 	show := o.progress("exported")
 	write := func(out io.Writer) (err error) {
 		w = backup.NewWriter(out)
+		if w.Closed, err = o.pinset.Closed(c.Context); err != nil {
+			return err
+		}
 		notes, err = o.pinset.Dump(c.Context, namespace, func(at uint64) error { index = at; return nil }, func(record backup.Record) error {
 			show(w.Pins, false)
 			return w.WriteRecord(record)

@@ -29,7 +29,9 @@ func stateImportCommand(p program) *cli.Command {
 			"An existing pin keeps its holders. A JSON object replaces its options; other formats leave it unchanged. Holders " +
 			"named in the file that are not cluster members are replaced.\n\n" +
 			"The import first lists what was withdrawn or changed since an export. Unless you give --revert, what was withdrawn stays so, " +
-			"and a pin that has changed since loses nothing to its saved options, not even its name or metadata.\n\n" +
+			"and a pin that has changed since loses nothing to its saved options, not even its name or metadata. " +
+			"The rest is imported, and the command then fails, unless you give --keep-changes.\n\n" +
+			"Nothing is imported into a cluster that is more open than the exported one, unless you give --allow-open.\n\n" +
 			"An export also restores its namespaces and its API tokens. If a cluster that " +
 			"has already run lacks some of these tokens, choose --restore-tokens or --skip-tokens. With --namespace, only that " +
 			"namespace of the export is imported; a file that has only pins of the default namespace goes into it. An import may " +
@@ -45,6 +47,7 @@ func stateImportCommand(p program) *cli.Command {
 			&cli.BoolFlag{Name: "skip-tokens", Usage: "ignore the file's API tokens"},
 			&cli.BoolFlag{Name: "keep-changes", Usage: importer.KeepChangesUsage},
 			&cli.StringSliceFlag{Name: "revert", Usage: importer.RevertUsage},
+			&cli.BoolFlag{Name: "allow-open", Usage: importer.AllowOpenUsage},
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what would be imported, and change nothing"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"force", "f"}, Usage: "do not prompt before removing pins"},
 			&cli.IntFlag{Name: "replication-min", Aliases: []string{"rmin"},
@@ -67,7 +70,7 @@ func (p program) stateImport(c *cli.Context) (err error) {
 	}
 	defer p.tuneGC(1)()
 	options := importer.Options{From: c.String("from-namespace"), Into: c.String("namespace"), Replace: c.Bool("replace"),
-		RestoreTokens: c.Bool("restore-tokens"), SkipTokens: c.Bool("skip-tokens"),
+		RestoreTokens: c.Bool("restore-tokens"), SkipTokens: c.Bool("skip-tokens"), AllowOpen: c.Bool("allow-open"),
 		Kinds: daemon.RecordKinds(), Log: p.err, Progress: p.progress("imported")}
 	if options.Rules, err = importRules(c); err != nil {
 		return err
@@ -104,7 +107,10 @@ func (p program) stateImport(c *cli.Context) (err error) {
 			return err
 		}
 	}
-	return i.Apply(c.Context)
+	if err := i.Apply(c.Context); err != nil {
+		return err
+	}
+	return i.Shortfall()
 }
 
 func showImportPlan(w io.Writer, i *importer.Importer) {

@@ -22,6 +22,11 @@ func BackupStatus(w io.Writer, s api.BackupStatus) {
 	line("Target", "%s", Name(s.Schedule.Target))
 	line("Every", "%s", syntax.DurationText(s.Schedule.Every()))
 	line("Keeps", "%s", s.Schedule.Keep)
+	if n := len(s.Schedule.Recipients); n > 0 {
+		line("Secrets", "encrypted to %s", counted(uint64(n), "recipient"))
+	} else if s.Schedule.SkipSecrets {
+		line("Secrets", "skipped")
+	}
 	if limit := s.Schedule.BytesPerSecond; limit > 0 {
 		line("Limit", "%s/s", humanize.IBytes(limit))
 	}

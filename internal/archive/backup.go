@@ -20,12 +20,17 @@ type Source interface {
 
 // BackupOptions configure a backup.
 type BackupOptions struct {
-	// Recipients are public keys of age. Without any, the snapshot has no secrets.
-	Recipients []string
-	Progress   func(Progress) // may be nil; it is not called concurrently
+	// Recipients are public keys of age. The backup of a cluster that has secrets needs one, or SkipSecrets.
+	Recipients  []string
+	SkipSecrets bool
+	Progress    func(Progress) // may be nil; it is not called concurrently
 	// LocalRead accepts the pinset of a peer that cannot catch up with a leader.
 	LocalRead bool
 }
+
+// ErrNoRecipient refuses a backup that would omit the cluster's secrets without being told to.
+var ErrNoRecipient = api.Errorf(api.CodeInvalid, "the cluster has IPNS keys or webhooks, which are backed up only in encrypted form; "+
+	"give a public key of 'age-keygen' with --recipient or --recipients-file, or leave them out with --skip-secrets")
 
 // Progress says how far an operation is.
 type Progress struct {
@@ -89,6 +94,9 @@ func (s *session) savePinset(ctx context.Context, from Source, options BackupOpt
 		defer body.Close()
 		if err := s.checkNotBehind(ctx, info, options.LocalRead); err != nil {
 			return err
+		}
+		if info.Secrets > 0 && len(recipients) == 0 && !options.SkipSecrets {
+			return ErrNoRecipient
 		}
 		export, err = s.slot.spool(copyFrom(readerFunc(func(p []byte) (int, error) { alive(); return body.Read(p) })))
 		return err

@@ -172,7 +172,7 @@ func TestRunResumesAfterTheTargetWasFull(t *testing.T) {
 		}
 		return nil
 	}
-	if _, err := a.Backup(t.Context(), c, BackupOptions{}); !errors.Is(err, syscall.ENOSPC) {
+	if _, err := a.Backup(t.Context(), c, BackupOptions{SkipSecrets: true}); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("got %v", err)
 	}
 	m.before = nil
@@ -192,7 +192,7 @@ func TestPackDeletedDuringARun(t *testing.T) {
 	c.pin(c.leaf(10), -1)
 	victim := m.names(packsDir)[0]
 	c.fault = func(int, *api.SuppliedBlock) error { return m.Delete(t.Context(), victim) }
-	_, err := a.Backup(t.Context(), c, BackupOptions{})
+	_, err := a.Backup(t.Context(), c, BackupOptions{SkipSecrets: true})
 	wantError(t, err, victim+" in memory was deleted")
 	c.fault = nil
 	wantContent(t, a, run(t, a, c), c.content(t))
@@ -262,6 +262,15 @@ func TestOpen(t *testing.T) {
 	}
 }
 
+func TestSecretsAreNotOmittedUnasked(t *testing.T) {
+	t.Parallel()
+	m := newMemory()
+	_, err := open(t, m).Backup(t.Context(), newCluster(1), BackupOptions{})
+	if wantError(t, err, "--skip-secrets"); len(m.names(snapshotsDir)) > 0 {
+		t.Errorf("the target has %v", m.names(""))
+	}
+}
+
 func TestFind(t *testing.T) {
 	t.Parallel()
 	a := open(t, newMemory())
@@ -282,13 +291,13 @@ func TestIsolatedPeerDoesNotDisplaceANewerSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, a := newCluster(1), open(t, newMemory())
 		c.behind = true
-		if snapshot, err := a.Backup(t.Context(), c, BackupOptions{LocalRead: true}); err != nil || !snapshot.Stale {
+		if snapshot, err := a.Backup(t.Context(), c, BackupOptions{LocalRead: true, SkipSecrets: true}); err != nil || !snapshot.Stale {
 			t.Errorf("got %+v, %v", snapshot, err)
 		}
 		c.behind = false
 		newer := run(t, a, c)
 		c.behind = true
-		_, err := a.Backup(t.Context(), c, BackupOptions{LocalRead: true})
+		_, err := a.Backup(t.Context(), c, BackupOptions{LocalRead: true, SkipSecrets: true})
 		wantError(t, err, "older than snapshot "+newer.ID)
 	})
 }

@@ -96,7 +96,7 @@ func TestBackupThatAPruneOvertakesIsNoSuccess(t *testing.T) {
 				_, err := open(t, m).Prune(t.Context(), keepOne)
 				check(t, err)
 			}}
-			snapshot, err := open(t, view).Backup(t.Context(), c, BackupOptions{})
+			snapshot, err := open(t, view).Backup(t.Context(), c, BackupOptions{SkipSecrets: true})
 			if reached = view.reached(); err == nil || !reached {
 				wantContent(t, open(t, m), snapshot, c.content(t))
 			}

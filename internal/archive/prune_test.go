@@ -110,7 +110,10 @@ func TestStopAtEveryChange(t *testing.T) {
 	content := c.content(t)
 	c.pin(c.file(150), -1)
 	operations := map[string]func(*testing.T, *Archive) error{
-		"backup": func(t *testing.T, a *Archive) error { _, err := a.Backup(t.Context(), c, BackupOptions{}); return err },
+		"backup": func(t *testing.T, a *Archive) error {
+			_, err := a.Backup(t.Context(), c, BackupOptions{SkipSecrets: true})
+			return err
+		},
 		"prune": func(t *testing.T, a *Archive) error {
 			_, err := a.Prune(t.Context(), PruneOptions{Keep: api.BackupRetention{Last: 1}})
 			return err

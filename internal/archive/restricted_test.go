@@ -98,7 +98,7 @@ func TestLockFromTheFuture(t *testing.T) {
 		renew := func() { _ = put(context.Background(), m, name, nil); m.shiftLocks(400 * day) }
 		renew()
 		time.AfterFunc(lockRefresh, renew)
-		if _, err := open(t, m).Backup(t.Context(), c, BackupOptions{}); !errors.Is(err, ErrLocked) {
+		if _, err := open(t, m).Backup(t.Context(), c, BackupOptions{SkipSecrets: true}); !errors.Is(err, ErrLocked) {
 			t.Errorf("while it is renewed: %v", err)
 		}
 		time.Sleep(time.Minute)
@@ -179,7 +179,7 @@ func TestRefusedBackupEndsTheLockOfAKilledOne(t *testing.T) {
 	m.before = m.writeOnce // it leaves the lock
 	run(t, a, c)
 	m.before = m.quota(0)
-	if _, err := a.Backup(t.Context(), c, BackupOptions{}); !errors.Is(err, syscall.EDQUOT) {
+	if _, err := a.Backup(t.Context(), c, BackupOptions{SkipSecrets: true}); !errors.Is(err, syscall.EDQUOT) {
 		t.Fatalf("the backup gave %v", err)
 	}
 	_, err := a.Prune(t.Context(), keepOne)

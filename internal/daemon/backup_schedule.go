@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/internal/archive"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/schedule"
+	"github.com/holdfast-ipfs/holdfast/internal/archive/secrets"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/telemetry"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
@@ -15,7 +16,8 @@ func (d *Daemon) openBackupSchedule() []operation.Binding {
 	logger := d.loggerFor("backup")
 	d.schedule = schedule.New(schedule.Deps{
 		Self: d.ID(), Name: d.opts.Config.PeerName, Records: d.records(), Barrier: d.barrier, Wall: d.now, Logger: logger,
-		Leads: func() bool { leader, _ := d.log.Leader(); return leader == d.ID() },
+		Leads:   func() bool { leader, _ := d.log.Leader(); return leader == d.ID() },
+		Secrets: func() int { return secrets.Count(d.state) },
 		Engine: schedule.Archiver{Source: func() archive.Source { return d.backupSource() },
 			Cache: filepath.Join(d.opts.Dir, datadir.BackupCacheDir), Wall: d.now, Logger: logger},
 	})

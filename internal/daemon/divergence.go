@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/divergence"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -70,8 +71,7 @@ func (d *Daemon) report(ctx context.Context) api.PeerReport {
 	report := d.cluster.LocalReport(ctx)
 	report.Replica = d.checker.Report()
 	report.Settings = d.sharedSettings()
-	report.Restrictions = d.opts.Config.Restrictions()
-	report.Restrictions.Credentials = d.settings.Combined().Config.Restrictions().Credentials
+	report.Restrictions = join.RestrictionsOf(d.opts.Config, d.settings.Combined().Config.Restrictions().Credentials)
 	if keys := d.naming.nodeKeys.Load(); keys != nil {
 		report.NodeKeys = *keys
 	}

@@ -2,21 +2,38 @@ package daemon
 
 import (
 	"context"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/naming"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/receiver"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/settings"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/affinity"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
+
+// Restrictions implements admin.Peer.
+func (d *Daemon) Restrictions() api.Restrictions {
+	_, sharedUsers := d.settings.Combined().FromCluster(settings.UsersKey)
+	return d.access().Weakest(sharedUsers)
+}
+
+// ClosedBy implements admin.Peer.
+func (d *Daemon) ClosedBy() []string {
+	required, _ := d.requiresUsers()
+	own := managed.ClosedBy(join.RestrictionsOf(d.opts.Config, required))
+	return slices.Compact(slices.Sorted(slices.Values(append(d.access().Closed(), own...))))
+}
 
 // restoreOperations returns the operations that restore a content backup. The adder and the owned names must be open.
 func (d *Daemon) restoreOperations() []operation.Binding {
@@ -24,8 +41,9 @@ func (d *Daemon) restoreOperations() []operation.Binding {
 	follows.Restore = nil // an existing follow stays: with its saved settings, it might unpin versions
 	r := receiver.Receiver{
 		Cluster: d.cluster, Pinset: d.state, Adder: d.adder, Denies: denyrules.NewChecker(d.state).Denies,
-		Importer: admin.Importer{Cluster: d.cluster, Pinset: d.state, Kinds: append(records.Restorers{follows}, RecordKinds()...)},
-		Peers:    d.reusePeers(), LocalBlock: d.node.LocalBlock,
+		Importer: admin.Importer{Cluster: d.cluster, Pinset: d.state, Kinds: append(records.Restorers{follows}, RecordKinds()...),
+			Restrictions: d.Restrictions},
+		Peers: d.reusePeers(), LocalBlock: d.node.LocalBlock,
 		NewSession: func() contract.Reading { return d.blockSources().NewSession() },
 		Place: func(ctx context.Context, placement ops.RestorePlacement) (api.Placement, error) {
 			return ops.PlaceRestored.Call(ctx, d.cluster.Operations(), placement)

@@ -195,6 +195,7 @@ func TestBackupToAnEmptiedTarget(t *testing.T) {
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		t.Fatal(err)
 	}
-	tool.want(0, "had a backup", "run")
-	tool.must(set...)
+	tool.want(1, "is now empty", "run")
+	tool.want(1, "--clear archive", set...)
+	tool.must(append(set, "--clear", "archive")...)
 }

@@ -99,7 +99,7 @@ func TestScheduledBackupOutlivesItsLeader(t *testing.T) {
 	asked.awaitBackup("the next leader resumes", func(s api.BackupStatus) bool {
 		return s.Running != nil && s.Running.Peer != first.id && s.Running.Bytes > 0
 	})
-	asked.ctlWithS3(server, set...)
+	asked.mustCtl(time.Minute, "backup", "schedule", "set", "--clear", "limit-rate") // the credentials stay
 	status := asked.awaitBackup("it finishes without the limit", func(s api.BackupStatus) bool { return !s.Pending })
 	if last := status.Last; status.Error != "" || last == nil || last.Pins != 1 || last.Incomplete != 0 || last.Bytes < size || last.NewBytes >= last.Bytes {
 		t.Fatalf("the status is %+v with the snapshot %+v", status, last)
@@ -147,6 +147,9 @@ func TestScheduledBackupToADirectory(t *testing.T) {
 	if _, problems, err := p.ctl(time.Minute, "backup", "schedule", "run", "--wait"); err == nil || !strings.Contains(problems, "is mounted") {
 		t.Errorf("without the directory: %v: %s", err, problems)
 	}
+	if _, problems, err := p.ctl(time.Minute, "backup", "schedule", "set", "--target", dir); err == nil || !strings.Contains(problems, "--clear archive") {
+		t.Errorf("setting the schedule without the directory: %v: %s", err, problems)
+	}
 	p.awaitOutput("scheduled content backups", true, "health", "check")
 	if metrics := p.restPage("/metrics"); !regexp.MustCompile(`(?s)alert\w*\{\w+="content_backup"\} 1.*holdfast_backup_last_success_timestamp_seconds 1\.`).MatchString(metrics) {
 		t.Errorf("the metrics are\n%s", metrics)
@@ -157,6 +160,9 @@ func TestScheduledBackupToADirectory(t *testing.T) {
 	p.mustCtl(time.Minute, "backup", "schedule", "run", "--wait")
 	p.awaitOutput("scheduled content backups", false, "health", "check")
 	p.awaitOutput(first.Last.ID, false, "backup", "ls", "--target", dir)
+	if out := p.mustCtl(time.Minute, "backup", "schedule", "set", "--every", "12h"); !strings.Contains(out, "12h") || !strings.Contains(out, "last 1") {
+		t.Errorf("after a change of the interval:\n%s", out)
+	}
 
 	p.awaitOutput("backup.folder", true, "peers", "rm", "--warnings-only", p.name)
 	p.mustCtl(time.Minute, "backup", "schedule", "rm")

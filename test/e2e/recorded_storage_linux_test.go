@@ -72,6 +72,9 @@ func (want recordedStorage) checkRecords(t *testing.T, p *testPeer) {
 	p.awaitBackup("the recorded backup is the last, until the next is due", func(status api.BackupStatus) bool {
 		return status.Last != nil && (status.Last.ID == want.Backup.Last.ID || time.Now().After(want.Backup.Next))
 	})
+	p.awaitBackup("a schedule that omits the name's key unasked fails", func(status api.BackupStatus) bool {
+		return status.Schedule.SkipSecrets || status.Error != ""
+	})
 	want.Views.check(t, p)
 }
 
@@ -79,7 +82,7 @@ func (want recordedStorage) checkBackup(t *testing.T, dir string) {
 	c, target := newCluster(t, 3, nil), " --target "+dir
 	run := c.peers[0].mustOwnCtl
 	run("backup verify" + target)
-	run("backup restore" + target)
+	run("backup restore --skip-secrets" + target)
 	c.samePinset(time.Minute)
 	want.Files.checkServed(t, c.peers[1])
 	if got := run("--namespace acme trash ls"); !strings.Contains(got, want.Trashed.String()) {
@@ -113,9 +116,9 @@ func recordStorage(t *testing.T, c *testCluster) recordedStorage {
 		writeKeyFile(t, text, fmt.Sprint("version ", version))
 		p.mustOwnCtl("--namespace acme sync --name notes --keep 2 --replication 3 " + filepath.Dir(text))
 	}
-	p.mustOwnCtl("backup schedule set --every 366d --target " + ownDirectory + "scheduled")
+	p.mustOwnCtl("backup schedule set --skip-secrets --every 366d --target " + ownDirectory + "scheduled")
 	want.Backup = p.awaitBackup("the first backup ends", func(status api.BackupStatus) bool { return status.Last != nil && !status.Pending })
-	p.mustOwnCtl("backup run --target backup")
+	p.mustOwnCtl("backup run --skip-secrets --target backup")
 	want.Views = p.views("--namespace acme trash ls", "--namespace acme sync --list --name notes", "--namespace acme pin ls")
 	return want
 }

@@ -40,7 +40,7 @@ func TestRestoreOnlyAdds(t *testing.T) {
 	d.Outside.Shell(sh + resolves + `soon resolves $v3`)
 
 	d.Admin.Shell(sh + `soon says 'revert follow,name,publication,webhook' alice $restore --dry-run
-		alice --enc json $restore | grep '"outcome": *"keep"'; lacks k51 alice follow ls
+		(alice --enc json $restore && exit 1 || test $? = 4) | grep '"outcome": *"keep"'; lacks k51 alice follow ls
 		alice $restore --keep-changes --revert follow
 		movedOn() { alice --enc json follow check $feed | jq -e "[.versions[].cid] == [\"$v3\"]"; }; soon movedOn
 		alice cat $v2 | grep 'version 2'

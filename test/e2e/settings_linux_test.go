@@ -76,7 +76,7 @@ func changeOrigins(d *fixture.Deployment) {
 		cluster-service state export >export
 		cluster-ctl --namespace alice config unset {restapi,pinsvc,ipfsproxy}.origins
 		config unset ipfsproxy.origins
-		cluster-service state import export 2>&1 | grep 'keep.*origins.* of alice'
+		(! cluster-service state import export 2>&1) | grep 'keep.*origins.* of alice'
 		cluster-service state import --keep-changes export
 		status 403 -H 'Origin: ` + app + `' --oauth2-bearer ` + d.Alice.Token + ` localhost:9094/version
 		status 403 -H 'Origin: https://console.example' -u $CLUSTER_CREDENTIALS -X POST localhost:9095/api/v0/version

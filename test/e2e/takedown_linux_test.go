@@ -69,7 +69,7 @@ func TestTakedown(t *testing.T) {
 	d.Admin.Shell(prelude + `cluster-ctl deny unpin $bad | grep 'claims removed: 2'
 		cluster-ctl deny rm $v1
 		cluster-ctl cat $dir/bad | grep malware`)
-	d.Peers[0].Shell(`cluster-service state import --revert deny pins.json`)
+	d.Peers[0].Shell(`cluster-service state import --revert deny --keep-changes pins.json`)
 	d.Admin.Shell(prelude + `cluster-ctl deny ls | grep "$bad.*complaint"; cluster-ctl deny add --reason order $raw | grep "$bad.*order"`)
 
 	denyEverywhere(t, d, cid.MustParse(dir))

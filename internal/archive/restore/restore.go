@@ -55,6 +55,7 @@ type Options struct {
 	Identities                []age.Identity
 	SkipSecrets               bool
 	RestoreTokens, SkipTokens bool
+	AllowOpen                 bool           // restore into a cluster that is more open than the saved one
 	Change                    func(*api.Pin) // may be nil
 	ExtendExpiry              time.Duration  // if not 0, no restored pin expires sooner, even if it has expired
 	Now                       time.Time      // the cluster's time, by which pins expire; if zero, this machine's
@@ -78,6 +79,7 @@ type Summary struct {
 	Pins       uint64 `json:"pins"`       // pins and claims that were selected
 	Complete   uint64 `json:"complete"`   // those whose content the cluster had
 	Pinned     uint64 `json:"pinned"`     // those that are pinned after their content was sent; in a dry run, that would be
+	Skipped    uint64 `json:"skipped"`    // those that stay out, because they or their namespace were withdrawn
 	Bytes      uint64 `json:"bytes"`      // of content sent
 	Namespaces int    `json:"namespaces"` // created or changed
 	Tokens     int    `json:"tokens"`     // added
@@ -91,6 +93,8 @@ type Summary struct {
 	Standby int               `json:"standby_names,omitempty"` // names that do not override the records of the original cluster
 	Changes []importer.Change `json:"changes,omitempty"`
 	Space   *Space            `json:"space,omitempty"` // only in a dry run
+	// Shortfall says that saved state stays out although Options.Choices do not ask for that.
+	Shortfall error `json:"-"`
 }
 
 // ErrWaitTimeout means that Options.WaitTimeout has expired.
@@ -158,7 +162,7 @@ func (r *run) restore(ctx context.Context) (err error) {
 // plan checks the pinset of the snapshot, and compares it and the secrets with the cluster.
 func (r *run) plan(ctx context.Context, export io.ReadSeeker) (*importer.Importer, error) {
 	options := importer.Options{Rules: backup.Rules{Now: cmp.Or(r.Now, time.Now()), Change: r.Change}, From: r.From, Into: r.Into,
-		RestoreTokens: r.RestoreTokens, SkipTokens: r.SkipTokens, Log: lockedWriter{&r.mu, r.Log},
+		RestoreTokens: r.RestoreTokens, SkipTokens: r.SkipTokens, AllowOpen: r.AllowOpen, Log: lockedWriter{&r.mu, r.Log},
 		Snapshot: true, Written: r.Written, BatchPins: 2 * groupPins, Trusted: true, DenyFirst: true, AfterPins: r.storeKeys,
 		Choices: r.Choices, Drill: r.Drill, Secrets: r.savedSecrets(), ImportPresent: r.importPresent}
 	if r.ExtendExpiry > 0 {
@@ -197,6 +201,8 @@ func (r *run) plan(ctx context.Context, export io.ReadSeeker) (*importer.Importe
 		err = imported.Plan(ctx, r)
 	}
 	r.summary.Pins, r.summary.Namespaces, r.summary.Tokens, r.summary.Records = imported.Planned()
+	r.summary.Skipped, r.summary.Shortfall = imported.Skipped(), imported.Shortfall()
+	r.summary.Pins += r.summary.Skipped
 	r.summary.Expired, r.summary.Changes = imported.Expired(), imported.Changes()
 	r.denied = map[string]bool{}
 	for _, c := range imported.Denied() {

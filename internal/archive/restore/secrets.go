@@ -17,10 +17,15 @@ import (
 // secretsPerRequest keeps a request within its limit, also if every record has the largest size.
 const secretsPerRequest = 64
 
-// openSecrets decrypts the secrets that belong to the restore. Single pins and a copy into another
-// namespace have none.
+// WantsSecrets reports whether the restore includes secrets, or checks them in a drill. Single pins and a copy into
+// another namespace have none.
+func (o Options) WantsSecrets() bool {
+	return !o.SkipSecrets && (!o.Drill || len(o.Identities) > 0) && len(o.Cids) == 0 && (o.From == "" || o.From == o.Into)
+}
+
+// openSecrets decrypts the secrets that belong to the restore.
 func (r *run) openSecrets(ctx context.Context) (contents secrets.Contents, _ error) {
-	if r.SkipSecrets || r.Drill && len(r.Identities) == 0 || len(r.Cids) > 0 || r.From != "" && r.From != r.Into {
+	if !r.WantsSecrets() {
 		return contents, nil
 	}
 	sealed, err := r.snapshot.Secrets(ctx)

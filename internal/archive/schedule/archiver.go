@@ -69,7 +69,8 @@ func (a Archiver) Backup(ctx context.Context, req api.BackupScheduleRequest, pro
 	if err != nil {
 		return api.BackupSnapshot{}, err
 	}
-	return opened.Backup(ctx, a.Source(), archive.BackupOptions{Recipients: req.Recipients, Progress: progress})
+	// A customer's first key must not stop the backups of all content. The status reports a snapshot without the secrets.
+	return opened.Backup(ctx, a.Source(), archive.BackupOptions{Recipients: req.Recipients, SkipSecrets: true, Progress: progress})
 }
 
 // Prune implements Engine.

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -44,6 +45,15 @@ type record struct {
 	PruneAt       time.Time `json:"prune_at,omitzero"` // zero unless a prune is owed
 	PruneAttempts int       `json:"prune_attempts,omitempty"`
 	PruneError    string    `json:"prune_error,omitempty"`
+}
+
+// omittedSecrets describes the failure of a last snapshot that lacks secrets without leave, or returns "".
+func (r record) omittedSecrets() string {
+	if r.Last == nil || r.Last.Secrets == 0 || r.Last.Files.Secrets != "" || r.Schedule.SkipSecrets {
+		return ""
+	}
+	return fmt.Sprintf("snapshot %s lacks the cluster's IPNS keys and webhooks (%d); "+
+		"run 'cluster-ctl backup schedule set' with --recipient, or with --skip-secrets", r.Last.ID, r.Last.Secrets)
 }
 
 // retryDelay returns the delay after a number of failures.

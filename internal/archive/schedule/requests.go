@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/archive"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/secrets"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/target"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
@@ -41,12 +43,12 @@ func (s *Scheduler) Bindings() []operation.Binding {
 	}
 }
 
-// Set stores a valid schedule if this peer can write to its archive.
+// Set changes the options that req names, if the result is valid and this peer can write to its archive.
 func (s *Scheduler) Set(ctx context.Context, req api.BackupScheduleRequest) (api.BackupStatus, error) {
-	if !target.IsS3(req.Target) {
-		req.Credentials, req.Region, req.CACert = api.BackupCredentials{}, "", ""
+	_, changed, err := s.applyTo(ctx, req)
+	if err == nil {
+		err = s.check(ctx, changed)
 	}
-	err := s.check(ctx, req)
 	if err != nil {
 		return api.BackupStatus{}, err
 	}
@@ -61,11 +63,29 @@ func (s *Scheduler) Set(ctx context.Context, req api.BackupScheduleRequest) (api
 	return s.Status(ctx)
 }
 
+// applyTo returns the stored entry and the schedule that req makes of it. An unusable entry counts as empty.
+func (s *Scheduler) applyTo(ctx context.Context, req api.BackupScheduleRequest) (records.Entry[record], api.BackupScheduleRequest, error) {
+	if err := s.deps.Barrier(ctx); err != nil {
+		return records.Entry[record]{}, req, err
+	}
+	entry, current, unusable := s.load()
+	if unusable != nil {
+		entry.Value, current = record{}, api.BackupScheduleRequest{}
+	}
+	req, err := req.Over(current)
+	if !target.IsS3(req.Target) {
+		req.Credentials, req.Region, req.CACert = api.BackupCredentials{}, "", ""
+	}
+	return entry, req, cmp.Or(err, req.Validate())
+}
+
 func (s *Scheduler) check(ctx context.Context, req api.BackupScheduleRequest) error {
 	if len(req.Recipients) > 0 {
 		if _, err := secrets.ParseRecipients(req.Recipients); err != nil {
 			return api.Errorf(api.CodeInvalid, "%w", err)
 		}
+	} else if !req.SkipSecrets && s.deps.Secrets() > 0 {
+		return archive.ErrNoRecipient
 	}
 	checking, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
@@ -84,16 +104,16 @@ func (s *Scheduler) check(ctx context.Context, req api.BackupScheduleRequest) er
 
 // replace keeps the history if the archive is the same, so that new settings do not hide a late backup.
 func (s *Scheduler) replace(ctx context.Context, req api.BackupScheduleRequest) error {
-	secret, err := json.Marshal(req.Credentials)
-	if err == nil {
-		err = s.deps.Barrier(ctx)
-	}
+	entry, req, err := s.applyTo(ctx, req)
 	if err != nil {
 		return err
 	}
-	entry, _, unusable := s.load()
+	secret, err := json.Marshal(req.Credentials)
+	if err != nil {
+		return err
+	}
 	r := entry.Value
-	if unusable != nil || r.Schedule.Archive != req.Archive {
+	if r.Schedule.Archive != req.Archive {
 		r = record{Created: s.deps.Wall().UTC(), Requested: true}
 	}
 	newRecipient := slices.ContainsFunc(req.Recipients, func(key string) bool { return !slices.Contains(r.Schedule.Recipients, key) })

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -24,10 +25,11 @@ import (
 
 // world is a cluster whose engine is scripted. Its leader can be replaced.
 type world struct {
-	t     *testing.T
-	log   *recordtest.Log
-	start time.Time
-	skew  atomic.Int64 // of the clock
+	t       *testing.T
+	log     *recordtest.Log
+	start   time.Time
+	skew    atomic.Int64 // of the clock
+	secrets atomic.Int64 // in the cluster
 	*Scheduler
 	depose func()
 
@@ -68,7 +70,8 @@ func inWorld(t *testing.T, test func(*world)) {
 func (w *world) elect() {
 	w.depose()
 	s := New(Deps{Name: "peer0", Records: w.log.Table(), Engine: engine{w}, Barrier: w.log.Barrier, Leads: func() bool { return true },
-		Wall: func() time.Time { return time.Now().Add(time.Duration(w.skew.Load())) }, Logger: slog.New(slog.DiscardHandler)})
+		Secrets: func() int { return int(w.secrets.Load()) },
+		Wall:    func() time.Time { return time.Now().Add(time.Duration(w.skew.Load())) }, Logger: slog.New(slog.DiscardHandler)})
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var leading sync.WaitGroup
 	leading.Go(func() { s.Lead(ctx) })
@@ -239,7 +242,7 @@ func TestPrunesOnlyAfterACompleteBackup(t *testing.T) {
 		w.until(129, "", "prune ours at 88")
 		w.change(func(s *script) { s.prune = errors.New("access denied") })
 		w.until(131, "access denied", "backup at 130", "prune ours at 130")
-		w.set(hourly())
+		w.set(api.BackupScheduleRequest{Reset: api.Reset{Clear: []string{"keep"}}})
 		w.until(191, "", "backup at 190")
 	})
 }
@@ -304,6 +307,54 @@ func TestNewRecipientStartsABackup(t *testing.T) {
 		w.set(req)
 		w.set(hourly())
 		w.until(20, "")
+	})
+}
+
+func TestOptionsStayWithTheSchedule(t *testing.T) {
+	inWorld(t, func(w *world) {
+		identity, err := age.GenerateHybridIdentity()
+		if err != nil {
+			t.Fatal(err)
+		}
+		first := hourly()
+		first.Recipients, first.Keep.Daily, first.BytesPerSecond = []string{identity.Recipient().String()}, 7, 1000
+		w.set(first)
+		want := first.BackupSchedule
+		expect := func(req api.BackupScheduleRequest) {
+			t.Helper()
+			if got := w.must(w.Set(w.t.Context(), req)).Schedule; !reflect.DeepEqual(*got, want) {
+				t.Errorf("after %+v the schedule is %+v, want %+v", req, got, want)
+			}
+		}
+		want.EverySeconds, want.Keep.Monthly = 7200, 12
+		expect(api.BackupScheduleRequest{BackupSchedule: api.BackupSchedule{EverySeconds: 7200, Keep: api.BackupRetention{Monthly: 12}}})
+		w.until(1, "", "backup at 0", "prune ours at 0") // with the first credentials
+		want.Keep.Daily, want.BytesPerSecond, want.Recipients, want.SkipSecrets = 0, 0, nil, true
+		expect(api.BackupScheduleRequest{BackupSchedule: api.BackupSchedule{SkipSecrets: true}, Reset: api.Reset{Clear: []string{"keep-daily", "limit-rate"}}})
+		plain := hourly()
+		want, plain.Reset.All = plain.BackupSchedule, true
+		expect(plain)
+		if _, err := w.Set(w.t.Context(), api.BackupScheduleRequest{Reset: api.Reset{Clear: []string{"colour"}}}); !errors.Is(err, api.ErrInvalid) {
+			t.Errorf("clearing an unknown option: %v", err)
+		}
+	})
+}
+
+func TestSnapshotWithoutTheSecretsIsAFailure(t *testing.T) {
+	inWorld(t, func(w *world) {
+		lacking := complete
+		lacking.Secrets = 2
+		w.change(func(s *script) { s.backup = takes(0, lacking, nil) })
+		w.set(hourly())
+		if s := w.until(1, "--skip-secrets", "backup at 0"); s.Error == "" {
+			t.Errorf("%+v", s)
+		}
+		w.secrets.Store(2)
+		if _, err := w.Set(w.t.Context(), hourly()); err != archive.ErrNoRecipient {
+			t.Errorf("without a recipient: %v", err)
+		}
+		w.set(api.BackupScheduleRequest{BackupSchedule: api.BackupSchedule{SkipSecrets: true}})
+		w.until(61, "", "backup at 60")
 	})
 }
 

@@ -33,6 +33,7 @@ type Deps struct {
 	Engine  Engine
 	Barrier func(context.Context) error // waits until this peer has applied every acknowledged write
 	Leads   func() bool
+	Secrets func() int // counts the cluster's keys and webhooks
 	Wall    func() time.Time
 	Logger  *slog.Logger
 }

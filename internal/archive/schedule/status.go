@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -43,7 +44,7 @@ func (s *Scheduler) Local() (api.BackupStatus, error) {
 	}
 	r, now := entry.Value, s.deps.Wall().UTC()
 	status := api.BackupStatus{Schedule: &r.Schedule, Last: r.Last, LastSuccess: r.Succeeded, Pending: r.Requested || r.Running,
-		Overdue: r.overdue(now), Error: r.Error, PruneError: r.PruneError}
+		Overdue: r.overdue(now), Error: cmp.Or(r.Error, r.omittedSecrets()), PruneError: r.PruneError}
 	if p := s.progress.Load(); p != nil && p.generation == r.Generation && (p.pruning || r.Running) {
 		status.Running = &api.BackupRun{Peer: s.deps.Self, PeerName: s.deps.Name, Started: p.started, Pruning: p.pruning,
 			Pins: p.pins.Load(), Bytes: p.bytes.Load()}

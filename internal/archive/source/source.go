@@ -30,7 +30,6 @@ type Pinset interface {
 	backup.Snapshotter
 	secrets.Pinset
 	ClusterID() string
-	Version() uint32
 }
 
 // Source implements archive.Source.
@@ -69,7 +68,7 @@ func (s Source) export(ctx context.Context, to io.Writer, begin func(api.BackupI
 		return lines.WriteRecord(record)
 	})
 	for _, key := range s.Closed() {
-		if err == nil && s.Pinset.Version() >= state.RecordsSince { // release 0.5 would refuse to restore it into an equal cluster
+		if err == nil { // unlike backup.Writer.Closed, these also describe a snapshot that has only secrets
 			err = lines.WriteRecord(backup.Record{Stored: &state.Record{RecordKey: state.RecordKey{Kind: managed.ClosedAccessKind, Name: key}, Value: "{}"}})
 		}
 	}

@@ -2,25 +2,20 @@ package source
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
-	"io"
 	"iter"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// emptyPinset has only a command version.
-type emptyPinset struct {
-	Pinset
-	version uint32
-}
+type emptyPinset struct{ Pinset }
 
-func (p emptyPinset) Version() uint32                                      { return p.version }
 func (emptyPinset) ClusterID() string                                      { return "cluster" }
 func (emptyPinset) DumpAll(context.Context, time.Time, state.Dumper) error { return nil }
 
@@ -32,20 +27,14 @@ func (emptyPinset) Records(_, _ string) iter.Seq2[state.Record, error] {
 	return func(func(state.Record, error) bool) {}
 }
 
-func TestClosedAccessIsSavedOnlyIfTheClusterHasRecords(t *testing.T) {
-	for version, want := range map[uint32]bool{state.RecordsSince - 1: false, state.RecordsSince: true} {
-		s := Source{Pinset: emptyPinset{version: version}, Wall: time.Now, CatchUp: func(context.Context) error { return nil },
-			Closed: func() []string { return []string{"http.users"} }}
-		var packed bytes.Buffer
-		if err := s.export(t.Context(), &packed, func(api.BackupInfo) error { return nil }); err != nil {
-			t.Fatal(err)
-		}
-		unpacked, err := gzip.NewReader(&packed)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if text, err := io.ReadAll(unpacked); err != nil || bytes.Contains(text, []byte(managed.ClosedAccessKind)) != want {
-			t.Errorf("version %d: %s, %v", version, text, err)
-		}
+func TestClosedAccessIsSavedWithAnEmptyPinset(t *testing.T) {
+	s := Source{Pinset: emptyPinset{}, Wall: time.Now, CatchUp: func(context.Context) error { return nil },
+		Closed: func() []string { return []string{managed.ClosedByUsers} }}
+	var packed bytes.Buffer
+	if err := s.export(t.Context(), &packed, func(api.BackupInfo) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := backup.Read(&packed, backup.Rules{}, nil); err != nil || !slices.Equal(got.Closed, s.Closed()) {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }

@@ -19,6 +19,8 @@ type Importer struct {
 	Cluster *cluster.Cluster
 	Pinset  *state.Pinset
 	Kinds   records.Restorers
+	// Restrictions returns those that every member has.
+	Restrictions func() api.Restrictions
 }
 
 // Tenants returns the namespaces and API tokens. It fails without a leader, because a stale answer could
@@ -39,7 +41,7 @@ func (i Importer) Tenants(ctx context.Context) (out importer.TenantsResult, err 
 			out.Draining++
 		}
 	}
-	out.CommandVersion = i.Pinset.Version()
+	out.CommandVersion, out.Restrictions = i.Pinset.Version(), new(i.Restrictions())
 	out.Supported = out.CommandVersion >= api.NamespacesSince
 	return withContents(ctx, out, i.Pinset, i.Cluster.Now())
 }

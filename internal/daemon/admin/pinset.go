@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
@@ -16,6 +17,8 @@ import (
 type Pinset interface {
 	importer.Pinset
 	Running() bool
+	// Closed returns the settings that close access to the cluster; see backup.Writer.
+	Closed(ctx context.Context) ([]string, error)
 	// Hash returns a hash that is comparable between peers at the same index.
 	Hash(ctx context.Context) (HashResult, error)
 	// Check verifies the pinset's indexes and counters against its pins and, on a stopped peer,
@@ -53,7 +56,7 @@ func (a *CheckResult) report(problem string) {
 func OpenPinset(ctx context.Context, of datadir.Peer, defaults Replication) (Pinset, error) {
 	unlock, err := datadir.Lock(of.Dir)
 	if errors.Is(err, datadir.ErrLocked) {
-		running := runningPinset{dir: of.Dir}
+		running := runningPinset{dir: of.Dir, restrictions: defaults.Restrictions}
 		return running, CheckAlive(ctx, of.Dir)
 	}
 	if err != nil {
@@ -68,13 +71,14 @@ func OpenPinset(ctx context.Context, of datadir.Peer, defaults Replication) (Pin
 }
 
 // Replication holds the settings for imports into a stopped peer: the default replication factors,
-// HoldVersion and RecordKinds.
+// HoldVersion, RecordKinds and Restrictions.
 type Replication struct {
 	Min, Max int
 	// HoldVersion keeps an import from raising the cluster's command version, which older releases
 	// could then not run.
-	HoldVersion bool
-	RecordKinds records.Restorers
+	HoldVersion  bool
+	RecordKinds  records.Restorers
+	Restrictions api.Restrictions
 }
 
 func checkPinset(ctx context.Context, pinset *state.Pinset) (CheckResult, error) {

@@ -11,8 +11,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 )
 
 // HTTP headers and trailers of a pinset dump. trailerPins is the number of records, and is sent
@@ -35,8 +37,9 @@ const (
 
 // runningPinset accesses the pinset through the admin socket.
 type runningPinset struct {
-	dir  string
-	dial func(context.Context) (net.Conn, error) // replaces the socket; may be nil
+	dir          string
+	dial         func(context.Context) (net.Conn, error) // replaces the socket; may be nil
+	restrictions api.Restrictions                        // of the data directory and this shell
 
 	local bool // Dump does not ask the leader
 }
@@ -71,6 +74,13 @@ func LocalRead(of Pinset) Pinset {
 		return running
 	}
 	return of
+}
+
+func (p runningPinset) Closed(ctx context.Context) (keys []string, err error) {
+	if err = p.get(ctx, "/pinset/closed", &keys); api.CodeOf(err) == api.CodeUnsupported { // the peer runs release 0.6
+		return managed.ClosedBy(p.restrictions), nil
+	}
+	return keys, err
 }
 
 func (p runningPinset) Dump(ctx context.Context, namespace string, begin func(uint64) error, each func(backup.Record) error) ([]string, error) {

@@ -31,6 +31,9 @@ type Peer interface {
 	CreateToken(ctx context.Context, ttl time.Duration) (join.IssuedToken, error)
 	Settings() Settings
 	RecordKinds() records.Restorers
+	// Restrictions are those that every member has, and ClosedBy the settings by which any of them closes access.
+	Restrictions() api.Restrictions
+	ClosedBy() []string
 	Ready() <-chan struct{}
 	// Cluster and Pinset are valid once Ready is closed.
 	Cluster() *cluster.Cluster
@@ -100,6 +103,7 @@ func (s server) mountRoutes(mux *http.ServeMux) {
 func (s server) pinsetRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pinset", s.whenReady(s.serveDump))
 	mux.HandleFunc("GET /pinset/namespaces/{name}", s.whenReady(s.serveDump))
+	mux.HandleFunc("GET /pinset/closed", s.whenReady(func(w http.ResponseWriter, _ *http.Request) { respond(w, s.ClosedBy(), nil) }))
 	mux.HandleFunc("GET /pinset/tenants", s.whenReady(s.serveTenants))
 	mux.HandleFunc("POST /pinset/tenants", s.whenReady(s.serveChange((*changer).importTenants)))
 	mux.HandleFunc("POST /pinset/import", s.whenReady(s.serveChange((*changer).importPins)))
@@ -184,7 +188,7 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s server) importer() Importer {
-	return Importer{Cluster: s.Cluster(), Pinset: s.Pinset(), Kinds: s.RecordKinds()}
+	return Importer{Cluster: s.Cluster(), Pinset: s.Pinset(), Kinds: s.RecordKinds(), Restrictions: s.Restrictions}
 }
 
 func (s server) serveTenants(w http.ResponseWriter, r *http.Request) {

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -55,6 +56,10 @@ func (p *stoppedPinset) Close() error {
 	return errors.Join(err, p.state.Close(), p.unlock())
 }
 
+func (p *stoppedPinset) Closed(context.Context) ([]string, error) {
+	return managed.ClosedBy(p.defaults.Restrictions), nil
+}
+
 func (p *stoppedPinset) Dump(ctx context.Context, namespace string, begin func(uint64) error, each func(backup.Record) error) ([]string, error) {
 	found, err := p.inspect(func(string) {})
 	if err != nil {
@@ -75,7 +80,7 @@ func (p *stoppedPinset) Tenants(ctx context.Context) (out importer.TenantsResult
 	if out.CommandVersion = p.state.Known(); p.defaults.HoldVersion {
 		out.CommandVersion = p.state.Version()
 	}
-	out.Members = []peer.ID{p.peer.Identity.ID}
+	out.Members, out.Restrictions = []peer.ID{p.peer.Identity.ID}, &p.defaults.Restrictions
 	out.NeverRan = p.state.ClusterID() == ""
 	return withContents(ctx, out, p.state, time.Now())
 }

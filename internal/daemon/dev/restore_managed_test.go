@@ -2,7 +2,6 @@ package dev
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -85,7 +84,7 @@ func TestRestoredVersionDisplacesNoNewerOne(t *testing.T) {
 	}
 }
 
-func TestRestoreWithoutThePasswordsRaisesAnAlert(t *testing.T) {
+func TestRestoreKeepsAccessClosed(t *testing.T) {
 	slow.Test(t)
 	ctx, users := t.Context(), api.SettingsChange{Set: map[string]string{"http.users.ann": "a-long-password"}}
 	withToken := func() tenant { // it outlasts the first password
@@ -95,29 +94,22 @@ func TestRestoreWithoutThePasswordsRaisesAnAlert(t *testing.T) {
 	}
 	source, admin := withToken(), withToken()
 	anonymous := connectAs(t, source.peer, api.Token{})
-	anonymous.pinAndWait(anonymous.store("private"), api.PinOptions{})
+	private := anonymous.store("private")
+	anonymous.pinAndWait(private, api.PinOptions{})
 	must(source.ChangeSettings(ctx, users))(t)
 	b := snapshotOf(t, source)
-	exposed := func() bool {
-		return slices.ContainsFunc(must(admin.Alerts(ctx))(t), func(a api.Alert) bool { return a.Name == api.AlertExposed })
-	}
-	expect := func(open, dryRun bool) {
-		t.Helper()
-		reader := must(b.open(t).Read(ctx, b.snapshot))(t)
-		defer reader.Close()
-		var log strings.Builder
-		must(restore.Run(ctx, reader, admin.In(api.AllNamespaces), restore.Options{Log: &log, SkipTokens: true, DryRun: dryRun,
-			Failure: func(f api.RestoreFailure) { t.Error(f) }}))(t)
-		if strings.Contains(log.String(), "http.users") != open {
-			t.Errorf("the cluster is open: %t, and the restore says %q", open, log.String())
+	for _, options := range []restore.Options{{}, {DryRun: true}, {Cids: []api.Cid{private}}, {Into: api.DefaultNamespace}} {
+		options.SkipTokens = true
+		if _, _, err := b.restore(t, admin.In(api.AllNamespaces), options); err == nil || !strings.Contains(err.Error(), "http.users") || admin.hasPin(private) {
+			t.Fatalf("into a cluster without users, with %+v: %v", options, err)
 		}
-		eventually(t, "the alert is right", func() bool { return exposed() == (open && !dryRun) })
 	}
-	expect(true, true)
-	expect(true, false)
-	must(admin.ChangeSettings(ctx, api.SettingsChange{Unset: []string{"http.users"}}))(t)
-	eventually(t, "the alert is acknowledged", func() bool { return !exposed() })
-	expect(true, false)
+	if _, _, err := b.restore(t, admin.In(api.AllNamespaces), restore.Options{SkipTokens: true, DryRun: true, AllowOpen: true}); err != nil {
+		t.Errorf("with leave to open it: %v", err)
+	}
 	must(admin.ChangeSettings(ctx, users))(t)
-	expect(false, false)
+	if _, failures, err := b.restore(t, admin.In(api.AllNamespaces), restore.Options{SkipTokens: true}); err != nil || len(failures) > 0 {
+		t.Fatalf("got %v, %v", failures, err)
+	}
+	admin.wantText(private, "private")
 }

@@ -3,11 +3,13 @@ package ops
 import (
 	"bytes"
 	"encoding/json"
+	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/param"
 )
 
 // maxScheduleBytes leaves room in the schedule's record for its state.
@@ -21,9 +23,12 @@ var (
 )
 
 // ScheduleBody is an api.BackupScheduleRequest as JSON. It must not be logged.
-type ScheduleBody struct{ JSON api.PrivateKey }
+type ScheduleBody struct {
+	JSON  api.PrivateKey
+	Reset api.Reset `json:",omitzero" codec:",omitempty"`
+}
 
-// Decode returns the valid request in the body. Errors: invalid, too_large.
+// Decode returns the request in the body. Errors: invalid, too_large.
 func (b ScheduleBody) Decode() (req api.BackupScheduleRequest, err error) {
 	if len(b.JSON) > maxScheduleBytes {
 		return req, api.Errorf(api.CodeTooLarge, "the schedule has more than %d bytes; give only the certificate that the server needs, or fewer recipients", maxScheduleBytes)
@@ -35,15 +40,23 @@ func (b ScheduleBody) Decode() (req api.BackupScheduleRequest, err error) {
 	} else if !json.Valid(b.JSON) {
 		return req, api.Errorf(api.CodeInvalid, "the body continues after the backup schedule; send one JSON object")
 	}
-	return req, req.Validate()
+	req.Reset = b.Reset
+	return req, nil
 }
 
 // SetBackupSchedule stores the schedule.
 var SetBackupSchedule = operation.Op[ScheduleBody, api.BackupStatus]{
 	Name: "BackupSchedule.Set", Roles: operation.Members, Since: api.BackupScheduleSince,
 	Method: "POST", Path: "/backup/schedule", Scope: api.ScopeAdmin, Audited: true, Strict: true, NoStore: true,
-	Summary: "Sets or replaces the schedule of content backups, if the leader can write to the archive. The archive must exist. " +
+	Summary: "Sets or changes the schedule of content backups, if the leader can write to the archive. The archive must exist. " +
+		"A field that is absent, empty or 0 keeps its value. A cluster with IPNS keys or webhooks needs `recipients` or `skip_secrets`. " +
 		"A scheduled backup in progress starts again with the new settings.",
+	Params: param.List[ScheduleBody]{
+		param.Query("clear", param.Commas(route.Names, param.OneOf(api.BackupScheduleOptions()...)), func(b *ScheduleBody) *[]string { return &b.Reset.Clear },
+			"the options to reset: "+strings.Join(api.BackupScheduleOptions(), ", ")),
+		param.Query("replace-options", param.Bool, func(b *ScheduleBody) *bool { return &b.Reset.All },
+			"reset every option that the body does not give"),
+	},
 	Body: &operation.Body[ScheduleBody]{Limit: maxScheduleBytes, Example: "--data-binary @schedule.json",
 		Description: "A JSON object with the fields of `schedule` in the response and, for a bucket, `credentials`: " +
 			"an object with `access_key`, `secret_key` and optionally `session_token`.",

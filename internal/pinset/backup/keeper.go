@@ -43,6 +43,8 @@ type KeeperConfig struct {
 	// CatchUp returns nil once the source has every acknowledged write. After a crash it lacks some
 	// until the log is replayed. If CatchUp is nil, the source is always current.
 	CatchUp func(context.Context) error
+	// Closed returns Writer.Closed. If it is nil, no setting closes the cluster.
+	Closed func() []string
 }
 
 // Keeper writes scheduled backups of the pinset and prunes old ones.
@@ -55,10 +57,6 @@ type Keeper struct {
 	fs     vfs.FS
 	logger *slog.Logger
 
-	mistake string // why Dir is probably not what the operator meant, or ""
-	off     bool   // nothing is written, because Dir may contain a password, which logs and reports would show
-	created time.Time
-
 	mu      sync.Mutex
 	report  api.BackupReport
 	started time.Time // start of the running attempt, or zero
@@ -70,31 +68,13 @@ func NewKeeper(config KeeperConfig, source Source, fs vfs.FS, logger *slog.Logge
 		return nil, fmt.Errorf("backups need a directory, a positive interval and a positive number to keep; got %q, %s and %d",
 			config.Dir, config.Interval, config.Keep)
 	}
-	k := &Keeper{Wall: time.Now, config: config, source: source, fs: fs, logger: logger, created: time.Now().UTC()}
 	if !filepath.IsAbs(config.Dir) {
-		k.config.Dir, k.mistake = filepath.Join(config.DataDir, config.Dir), mistakeIn(config.Dir)
+		config.Dir = filepath.Join(config.DataDir, config.Dir)
 	}
-	if k.off = k.mistake != "" && strings.ContainsAny(config.Dir, "@?"); k.off {
-		k.mistake = "no backups are written: " + k.mistake
-		logger.Error("pinset backups are off", "detail", k.mistake)
-	} else if k.mistake != "" {
-		k.mistake = "the backups are written inside the data directory: " + k.mistake
-		logger.Warn("pinset backups are not in the intended place", "detail", k.mistake)
+	if config.Closed == nil {
+		config.Closed = func() []string { return nil }
 	}
-	return k, nil
-}
-
-// mistakeIn explains a relative path that was meant to lead out of the data directory.
-// It does not quote the path, since a URL may contain a password.
-func mistakeIn(dir string) string {
-	switch first, _, _ := strings.Cut(dir, "/"); {
-	case strings.HasPrefix(first, "~"), strings.HasPrefix(first, "$"):
-		return "~ and variables are not expanded in backup.folder; give the full path"
-	case strings.Contains(first, ":"):
-		return "backup.folder cannot be a URL or a remote path; " +
-			"give the full path of a directory, or use 'cluster-ctl backup schedule set' for a bucket"
-	}
-	return ""
+	return &Keeper{Wall: time.Now, config: config, source: source, fs: fs, logger: logger}, nil
 }
 
 const (
@@ -109,10 +89,6 @@ const (
 // Run writes a backup whenever the last one is an interval old, until ctx is done. Failures are
 // logged and retried; they do not stop the peer.
 func (k *Keeper) Run(ctx context.Context) error {
-	if k.off { // Report has it
-		<-ctx.Done()
-		return nil
-	}
 	for stale := false; ; {
 		k.setStarted(time.Now())
 		wait, err := k.untilDue(k.Wall())
@@ -177,9 +153,6 @@ func (k *Keeper) untilDue(now time.Time) (time.Duration, error) {
 // Backup writes a backup unless the pinset is unchanged since the newest one. Once it has verified
 // the new file, it prunes old backups.
 func (k *Keeper) Backup(ctx context.Context, now time.Time) error {
-	if k.off {
-		return errors.New(k.mistake)
-	}
 	files, err := k.list(now)
 	if err != nil {
 		return err
@@ -211,14 +184,14 @@ func (k *Keeper) isCurrent(ctx context.Context, f backupFile, now time.Time) boo
 		return false
 	}
 	saved, err := k.verify(f)
-	if err != nil {
+	if err != nil || f.pins > 0 && !slices.Equal(saved.Closed, k.config.Closed()) { // an empty file has no header
 		return false
 	}
 	current, err := DumpTenants(ctx, k.source, now)
 	if err != nil {
 		return false
 	}
-	before, err1 := encode(saved)
+	before, err1 := encode(saved.Tenants)
 	after, err2 := encode(current)
 	return errors.Join(err1, err2) == nil && bytes.Equal(before, after)
 }
@@ -230,6 +203,7 @@ func (k *Keeper) write(ctx context.Context, now time.Time) (backupFile, error) {
 	path := k.fs.PathJoin(k.config.Dir, tempName)
 	err := WriteFile(k.fs, path, func(to io.Writer) error {
 		w := NewWriter(to)
+		w.Closed = k.config.Closed()
 		err := Dump(ctx, k.source, now, func(index uint64) error { out.index = index; return nil }, w.WriteRecord)
 		out.pins = w.Pins
 		if err != nil {
@@ -250,20 +224,20 @@ func (k *Keeper) write(ctx context.Context, now time.Time) (backupFile, error) {
 // tempName is the name of a backup while it is being written.
 const tempName = "unfinished.ndjson.gz"
 
-// verify reads a backup completely, checks its pin count and returns its namespaces and tokens.
-func (k *Keeper) verify(f backupFile) (Tenants, error) {
+// verify reads a backup completely and checks its pin count.
+func (k *Keeper) verify(f backupFile) (Summary, error) {
 	in, err := k.fs.Open(k.fs.PathJoin(k.config.Dir, f.name), vfs.SequentialReadsOption)
 	if err != nil {
-		return Tenants{}, err
+		return Summary{}, err
 	}
 	summary, err := Read(in, Rules{Unshard: true}, func(Entry) error { return nil })
 	if err = errors.Join(err, in.Close()); err != nil {
-		return Tenants{}, err
+		return Summary{}, err
 	}
 	if summary.Pins+summary.Shards != f.pins {
-		return Tenants{}, fmt.Errorf("the file holds %d pins, want %d", summary.Pins, f.pins)
+		return Summary{}, fmt.Errorf("the file holds %d pins, want %d", summary.Pins, f.pins)
 	}
-	return summary.Tenants, nil
+	return summary, nil
 }
 
 // prune removes this cluster's oldest backups. It always keeps good, which was just verified, and
@@ -369,9 +343,6 @@ func (k *Keeper) Report() api.BackupReport {
 		if report.Since.IsZero() {
 			report.Since = k.started.UTC()
 		}
-	}
-	if report.Error == "" && k.mistake != "" {
-		report.Error, report.Since = k.mistake, k.created
 	}
 	return report
 }

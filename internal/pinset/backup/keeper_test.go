@@ -506,30 +506,28 @@ func TestBackupNoticesTenants(t *testing.T) {
 	}
 }
 
-// A folder that was not meant to be in the data directory is reported. It is written to unless it may contain a password.
-func TestReportOfMistakenFolder(t *testing.T) {
-	for _, c := range []struct{ dir, path, want string }{
-		{"s3://key:hunter2@bucket/x", "/data/s3:/key:hunter2@bucket/x", "backup schedule set"},
-		{"nas:/backup", "/data/nas:/backup", "remote path"},
-		{"~/backup", "/data/~/backup", "not expanded"},
-		{"$HOME/backup", "/data/$HOME/backup", "not expanded"},
-		{"backup", "/data/backup", ""},
-		{"./~a:b", "/data/~a:b", ""},
-		{"/a:b", "/a:b", ""},
-	} {
-		fs, config := vfs.NewMem(), backup.KeeperConfig{Dir: c.dir, DataDir: "/data", Interval: time.Hour, Keep: 1}
-		k, err := backup.NewKeeper(config, &fakeSource{cluster: "0123456789abcdef"}, fs, slog.New(slog.DiscardHandler))
+func TestBackupSaysWhatClosesTheCluster(t *testing.T) {
+	var closed []string
+	fs, source := vfs.NewMem(), &fakeSource{cluster: "0123456789abcdef"}
+	source.set(1)
+	k, err := backup.NewKeeper(backup.KeeperConfig{Dir: "/backups", Interval: time.Hour, Keep: 1, Closed: func() []string { return closed }},
+		source, fs, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, now := range [][]string{nil, {"http.users"}} { // only the setting changes
+		closed = now
+		if err := k.Backup(t.Context(), epoch.Add(time.Duration(i)*time.Hour)); err != nil {
+			t.Fatal(err)
+		}
+		names, _ := fs.List("/backups")
+		file, err := fs.Open("/backups/" + slices.Max(names))
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = k.Backup(t.Context(), time.Now())
-		written := !strings.Contains(c.dir, "hunter2")
-		if names, _ := fs.List(c.path); (len(names) == 1) != written || (err == nil) != written {
-			t.Errorf("%s has %v: %v", c.path, names, err)
-		}
-		r, fine := k.Report(), c.want == ""
-		if !strings.Contains(r.Error, c.want) || (r.Error == "") != fine || r.Since.IsZero() != fine || strings.Contains(r.Error, "hunter2") {
-			t.Errorf("%s: %+v", c.dir, r)
+		defer file.Close()
+		if got, err := backup.Read(file, backup.Rules{}, func(backup.Entry) error { return nil }); err != nil || !slices.Equal(got.Closed, closed) {
+			t.Errorf("the backup is closed by %q, want %q: %v", got.Closed, closed, err)
 		}
 	}
 }

@@ -55,6 +55,8 @@ type Summary struct {
 	Shards  uint64 // parts of IPFS Cluster's sharded content, skipped because the pin of their root covers them
 	Skipped uint64 // entries that are not valid pins: passed to Rules.Skip, or else rejected
 	Export  bool   // the file is an export or backup, not another list of pins
+	// Closed are the settings that closed access to the exported clusters, as far as the input says.
+	Closed []string
 	// Warnings describes input that was ignored, without duplicates.
 	Warnings []string
 	// Tenants holds the namespaces, the records, and the tokens that have not expired.
@@ -109,6 +111,7 @@ func Read(in io.Reader, rules Rules, each func(Entry) error) (Summary, error) {
 		case !errors.Is(e.err, pinlist.ErrIncomplete):
 			r.summary.Export = r.summary.Export || r.values == 0 && bytes.Contains(e.text, []byte(`"`+pinlist.KeyExportBegins+`"`))
 			r.values++
+			r.readHeader(e.fields[pinlist.KeyExportBegins])
 		}
 		if e.err != nil {
 			r.problem(e.err)
@@ -129,6 +132,21 @@ type reader struct {
 	bad      int
 
 	tenantLines map[string]int // line number of each namespace and token, to report duplicates
+}
+
+func (r *reader) readHeader(marker json.RawMessage) {
+	var h header
+	if !bytes.HasPrefix(marker, []byte("{")) {
+		return
+	}
+	if err := json.Unmarshal(marker, &h); err != nil {
+		r.problem(fmt.Errorf("invalid %q: %w", pinlist.KeyExportBegins, err))
+	}
+	r.closedBy(h.ClosedBy...)
+}
+
+func (r *reader) closedBy(keys ...string) {
+	r.summary.Closed = slices.Compact(slices.Sorted(slices.Values(append(r.summary.Closed, keys...))))
 }
 
 func (r *reader) problem(err error) {

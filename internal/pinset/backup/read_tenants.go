@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 )
 
 // tenantFields are the fields that assign a line to a namespace and give its claims.
@@ -69,7 +70,10 @@ func (f tenantFields) parseClaims(pin api.Pin) ([]api.Claim, error) {
 // handleTenant adds a namespace, a token or a record to the summary.
 func (r *reader) handleTenant(record Record) {
 	var name string
-	if stored := record.Stored; stored != nil {
+	if stored := record.Stored; stored != nil && stored.Kind == managed.ClosedAccessKind {
+		r.closedBy(stored.Name)
+		return
+	} else if stored != nil {
 		name = fmt.Sprintf("the %s record %q of namespace %q", stored.Kind, stored.Name, stored.Namespace)
 	} else if token := record.Token; token == nil {
 		name = "namespace " + record.Namespace.Name

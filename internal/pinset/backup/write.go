@@ -29,6 +29,9 @@ type Writer struct {
 	last  []byte // the latest line without its closing brace, buffered in case it needs the end marker
 	lines uint64
 
+	// Closed are the settings that close access to the cluster; see managed.ClosedBy. Set it before the first record.
+	Closed []string
+
 	// Pins counts the pins without claims and the claims written; the others count their lines.
 	Pins, Namespaces, Tokens, Records, Shards uint64
 }
@@ -139,9 +142,19 @@ func (w *Writer) writeLine(object any) error {
 	}
 	w.lines++
 	if w.last = bytes.TrimSuffix(line, []byte("}")); w.lines == 1 {
-		w.last = fmt.Appendf(w.last, ",%q:true", pinlist.KeyExportBegins)
+		begins := []byte("true")
+		if len(w.Closed) > 0 {
+			begins, err = encode(header{ClosedBy: w.Closed})
+		}
+		w.last = fmt.Appendf(w.last, ",%q:%s", pinlist.KeyExportBegins, begins)
 	}
-	return nil
+	return err
+}
+
+// header describes an export as a whole. It is the value of the first marker, because IPFS Cluster would refuse
+// a line of its own. An empty one is written as true.
+type header struct {
+	ClosedBy []string `json:"closed_by"`
 }
 
 // encode is json.Marshal without HTML escapes.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 )
@@ -69,7 +70,7 @@ type Choices struct {
 // The usage of the flags for Choices.
 const (
 	RevertUsage      = "undo the listed changes of these comma-separated `KINDS`: namespace, settings, pin, deny, follow, publication, name, webhook, or all"
-	KeepChangesUsage = "leave every listed change as it is, except the kinds of --revert; by default, those are undone that take nothing away, such as a lowered quota"
+	KeepChangesUsage = "leave every listed change as it is, except the kinds of --revert; by default, those are undone that take nothing away, such as a lowered quota, and the others make the command fail at its end"
 )
 
 // ParseChoices reads the flags --revert and --keep-changes.
@@ -98,6 +99,7 @@ func (i *Importer) decide(c Change) (kept bool) {
 		c.Outcome = Kept
 	case i.Replace && !c.publishes:
 		c.Outcome = Reverted
+	case c.Kind == denyKind && (i.Only != nil || i.Into != ""): // the rules were not asked for, and only guard the pins
 	case c.Outcome == Kept:
 		i.keptKinds = append(i.keptKinds, c.Kind)
 	}
@@ -108,7 +110,7 @@ func (i *Importer) decide(c Change) (kept bool) {
 // Changes returns what Plan has found to be withdrawn or changed.
 func (i *Importer) Changes() []Change { return i.changes }
 
-// showChanges prints the changes, and warns of those that stay although the user has not asked for that.
+// showChanges prints the changes.
 func (i *Importer) showChanges() {
 	if len(i.changes) == 0 {
 		return
@@ -117,8 +119,13 @@ func (i *Importer) showChanges() {
 	for _, c := range i.changes {
 		fmt.Fprintf(i.Log, "  %-6s  %s: %s\n", c.Outcome, c.subject(), c.Detail)
 	}
-	if kinds := slices.Compact(slices.Sorted(slices.Values(i.keptKinds))); len(kinds) > 0 {
-		fmt.Fprintf(i.Log, "warning: the %s leaves the changes marked \"keep\" as they are; --revert %s restores the saved state of those kinds\n",
-			i.action(), strings.Join(kinds, ","))
+}
+
+// Shortfall returns an error if the plan leaves out saved state, although the user has not asked for that.
+func (i *Importer) Shortfall() error {
+	if len(i.keptKinds) == 0 {
+		return nil
 	}
+	return api.Errorf(api.CodeConflict, "the %s leaves out the saved state of the changes marked \"keep\"; "+
+		"bring it back with --revert %s, or accept that with --keep-changes", i.action(), strings.Join(slices.Compact(slices.Sorted(slices.Values(i.keptKinds))), ","))
 }

@@ -25,6 +25,7 @@ func (i *Importer) chooseNamespaces() error {
 			change.Outcome = Reverted
 			i.changes = append(i.changes, change)
 		case i.decide(change):
+			i.skipped += i.scope.pinsIn[saved.Name]
 			if i.scope.omit(saved.Name); change.Detail == mayBeRemoved && !i.KeepChanges {
 				inDoubt = append(inDoubt, change.subject())
 			}

@@ -44,3 +44,11 @@ func TestImportThroughAnOlderPeerLosesAndExposesNothing(t *testing.T) {
 		t.Errorf("the cluster is sent %q", got)
 	}
 }
+
+func TestSkippedPinsAreCounted(t *testing.T) {
+	var log strings.Builder
+	liveCluster{history: removed("namespace", "acme", "")}.outcomeOf(t, []backup.Record{acme(5), claimIn("", nil)}, Options{Log: &log})
+	if !strings.Contains(log.String(), "imported 0 of 1 pins") {
+		t.Errorf("the import says\n%s", &log)
+	}
+}

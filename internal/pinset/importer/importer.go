@@ -15,7 +15,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
-	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -29,6 +28,7 @@ type Options struct {
 	Replace       bool // remove what the file lacks from the namespaces that it covers
 	RestoreTokens bool // add tokens that may have been revoked
 	SkipTokens    bool
+	AllowOpen     bool // import into a cluster that is more open than the saved one
 	Choices
 	Kinds records.Restorers // check the file's records
 	Log   io.Writer         // receives notes and counts for the user
@@ -80,7 +80,7 @@ type Importer struct {
 	depthLimited map[string]int             // for each namespace in the file, a line with a depth-limited pin that its target namespace would reject
 	tenants      backup.Tenants             // the namespaces and tokens to store
 	records      []backup.Record            // the replicated records to store
-	closed       []state.Record             // those of managed.ClosedAccessKind, which noteOpenAccess may add to them
+	closed       []string                   // the settings that closed access to the saved cluster
 	hasRecord    map[state.RecordKey]bool   // the records in the input, in either form
 	claimRecords []state.Record             // those that are claims
 	partsOf      map[state.RecordKey]uint64 // number of claims; see partOf
@@ -204,6 +204,7 @@ func (i *Importer) Check() error {
 		fmt.Fprintf(i.Log, "skipped %d pins of other namespaces than %s\n", other, i.scope.from)
 	}
 	i.total, i.export, i.tenants = summary.Pins, summary.Export, i.scope.tenants(summary.Tenants)
+	i.closed = summary.Closed
 	i.selectRecords(summary.Tenants.Records)
 	if i.scope.total() == 0 && !slices.ContainsFunc(i.records, i.standsForPins) && i.Replace {
 		return errors.New("nothing was changed: the file has no pins, so --replace would remove every pin")
@@ -334,7 +335,7 @@ func (i *Importer) readSelected(rules backup.Rules, each func(backup.Entry) erro
 	for _, record := range summary.Tenants.Records {
 		i.hasRecord[record.RecordKey] = true
 	}
-	denied := slices.DeleteFunc(summary.Tenants.Records, func(r state.Record) bool { return r.Kind != denyKind && r.Kind != managed.ClosedAccessKind })
+	denied := slices.DeleteFunc(summary.Tenants.Records, func(r state.Record) bool { return r.Kind != denyKind })
 	summary.Pins, summary.Expired, summary.Tenants = selected, 0, backup.Tenants{Namespaces: namespaces, Records: denied}
 	return summary, err
 }
@@ -399,10 +400,10 @@ func (i *Importer) store(ctx context.Context) error {
 // logStored prints the summary of an import. kept counts the pins among those present that differ from the file.
 func (i *Importer) logStored(stored, present, kept uint64) {
 	if !i.Snapshot { // a restore has its own summary
-		fmt.Fprintf(i.Log, "imported %d of %d pins: %d stored, %d already present\n", stored+present, i.scope.total(), stored, present)
+		fmt.Fprintf(i.Log, "imported %d of %d pins: %d stored, %d already present\n", stored+present, i.scope.total()+i.skipped, stored, present)
 	}
-	if kept > 0 && !i.KeepChanges {
-		fmt.Fprintf(i.Log, "%d of those present keep options that differ from the file; --revert pin restores the saved ones\n", kept)
+	if kept > 0 {
+		fmt.Fprintf(i.Log, "%d of those present keep options that differ from the file\n", kept)
 	}
 }
 

@@ -59,6 +59,8 @@ type TenantsResult struct {
 	NamesOnStandby bool `json:",omitempty"`
 	// Open lists the settings by which the peer serves anyone; see managed.ClosedAccessKind.
 	Open []string `json:",omitempty"`
+	// Restrictions are those that every member has.
+	Restrictions *api.Restrictions `json:",omitempty"`
 }
 
 // FailureOf returns an ImportFailure that names the pin or claim of a record. Its Error is not set.

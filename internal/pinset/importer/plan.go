@@ -13,6 +13,7 @@ type plan struct {
 	present   present
 	changes   []Change
 	keptKinds []string // of the changes that stay only because the user made no choice
+	skipped   uint64   // selected pins that stay out, because they or their namespace were withdrawn
 	additions []string // for the user, one for each kind of record
 
 	omitted      map[state.RecordKey]bool // saved records and secrets that are left out
@@ -33,7 +34,6 @@ func (i *Importer) Plan(ctx context.Context, pinset Pinset) error {
 		omittedPins: map[entryKey]string{}, revived: map[state.RecordKey]bool{}, hasOtherPins: map[string]bool{},
 		presentForms: map[entryKey]presentForm{}}
 	current, err := i.planTenants(ctx)
-	i.noteOpenAccess(current)
 	if err == nil && (!i.Snapshot || len(i.revived) > 0) {
 		err = i.compare(ctx)
 	}
@@ -63,6 +63,7 @@ func (i *Importer) Plan(ctx context.Context, pinset Pinset) error {
 	}
 	for _, namespace := range i.omittedPins {
 		i.scope.pinsIn[namespace]--
+		i.skipped++
 	}
 	for _, addition := range i.additions {
 		fmt.Fprintln(i.Log, "to add:", addition)
@@ -77,6 +78,9 @@ func (i *Importer) Plan(ctx context.Context, pinset Pinset) error {
 func (i *Importer) Planned() (pins uint64, namespaces, tokens, records int) {
 	return i.scope.total(), len(i.tenants.Namespaces), len(i.tenants.Tokens), len(i.records)
 }
+
+// Skipped counts the selected pins that Planned omits, because they or their namespace stay withdrawn.
+func (i *Importer) Skipped() uint64 { return i.skipped }
 
 // Removals counts what Apply removes with Replace.
 func (i *Importer) Removals() (pins, records int) { return len(i.others), len(i.otherRecords) }

@@ -100,6 +100,9 @@ func (c liveCluster) outcomeOf(t *testing.T, saved []backup.Record, options Opti
 	must(i.Check())
 	must(i.Plan(t.Context(), &c))
 	must(i.Apply(t.Context()))
+	if err := i.Shortfall(); err != nil {
+		fmt.Fprintln(options.Log, err)
+	}
 	return strings.Join(c.sent, " ")
 }
 

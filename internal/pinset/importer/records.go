@@ -25,29 +25,12 @@ func (i *Importer) noteRecord(saved state.Record) error {
 // depend on its own. Deny rules are always chosen, because any pin may contain a denied block.
 func (i *Importer) selectRecords(all []state.Record) {
 	for k := range all {
-		if all[k].Kind == managed.ClosedAccessKind {
-			i.closed = append(i.closed, all[k])
-		} else if i.scope.selects(all[k].Namespace) && !i.scope.moves() || all[k].Kind == denyKind {
+		if i.scope.selects(all[k].Namespace) && !i.scope.moves() || all[k].Kind == denyKind {
 			i.records = append(i.records, backup.Record{Stored: &all[k]})
 		}
 	}
-	if skipped := len(all) - len(i.records) - len(i.closed); skipped > 0 {
+	if skipped := len(all) - len(i.records); skipped > 0 {
 		fmt.Fprintf(i.Log, "skipped %d records, such as follows, that do not belong to namespace %s\n", skipped, i.scope.into)
-	}
-}
-
-// noteOpenAccess warns about each setting that closed the saved cluster and leaves this one open, and adds the
-// record that keeps an alert raised.
-func (i *Importer) noteOpenAccess(current TenantsResult) {
-	for k, saved := range i.closed {
-		if !slices.Contains(current.Open, saved.Name) {
-			continue
-		}
-		detail, remedy := managed.Exposure(saved.Name, "the cluster of the snapshot")
-		fmt.Fprintf(i.Log, "warning: a snapshot has no settings or passwords, so %s. %s\n", detail, remedy)
-		if current.CommandVersion >= state.RecordsSince {
-			i.records = append(i.records, backup.Record{Stored: &i.closed[k]})
-		}
 	}
 }
 
@@ -103,13 +86,13 @@ func (i *Importer) recordsToSend() []backup.Record {
 	})
 }
 
-// storeTakedowns stores the deny rules, offline sites and records of closed access if they come first. storeRecords then finds them present.
+// storeTakedowns stores the deny rules and offline sites if they come first. storeRecords then finds them present.
 func (i *Importer) storeTakedowns(ctx context.Context) error {
 	if !i.DenyFirst {
 		return nil
 	}
 	first := slices.DeleteFunc(i.recordsToSend(), func(r backup.Record) bool {
-		return r.Stored.Kind != denyKind && r.Stored.Kind != offlineKind && r.Stored.Kind != managed.ClosedAccessKind
+		return r.Stored.Kind != denyKind && r.Stored.Kind != offlineKind
 	})
 	if _, err := sendInOrder(ctx, i.pinset.Import, first); err != nil {
 		return i.errIncomplete(err)

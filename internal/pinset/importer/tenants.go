@@ -18,18 +18,21 @@ func (i *Importer) planTenants(ctx context.Context) (current TenantsResult, err 
 	}
 	onlyDefault := !slices.ContainsFunc(i.scope.targets(), func(name string) bool { return name != api.DefaultNamespace })
 	onlyPins := onlyDefault && len(i.tenants.Namespaces)+len(i.tenants.Tokens)+len(i.records)+len(i.Secrets) == 0 && !i.hasClaims && !i.hasSharding
-	if onlyPins && !i.export {
+	if onlyPins && !i.export && len(i.closed) == 0 {
 		return current, nil
 	}
 	if current, err = i.pinset.Tenants(ctx); err != nil && (!onlyPins || isTransient(err)) { // the first releases lack the route
 		return current, fmt.Errorf("read the cluster's namespaces: %w", err)
+	}
+	if err := i.checkAccess(current.Restrictions); err != nil {
+		return current, err
 	}
 	i.present = indexPresent(current, i.Written)
 	if onlyPins {
 		return current, nil
 	}
 	if i.present.olderPeer && i.Snapshot {
-		fmt.Fprintln(i.Log, "warning: the peer runs an earlier release, which does not tell what was withdrawn, and restores names as with --take-over")
+		return current, api.Errorf(api.CodeUnsupported, "the peer's release does not tell what was withdrawn since the snapshot; use an upgraded peer")
 	}
 	if err := i.chooseNamespaces(); err != nil {
 		return current, err

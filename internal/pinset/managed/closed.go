@@ -1,7 +1,9 @@
 package managed
 
+import "github.com/holdfast-ipfs/holdfast/api"
+
 // ClosedAccessKind is the kind of the cluster-wide records that are named after a setting which closed access to
-// a cluster. A content backup has one for each, and a restore stores those that its cluster leaves open. Exports have none.
+// a cluster. A content backup has one for each. A restore by release 0.6 has stored those that its cluster left open.
 const ClosedAccessKind = "closed_access"
 
 // The settings that close access.
@@ -10,6 +12,20 @@ const (
 	ClosedByPrivacy     = "ipfs.public"
 	ClosedByGatewayAuth = "ipfs.gateway_auth"
 )
+
+// ClosedBy returns the sorted settings by which r closes access.
+func ClosedBy(r api.Restrictions) (keys []string) {
+	if r.Credentials {
+		keys = append(keys, ClosedByUsers)
+	}
+	if r.GatewayAuth {
+		keys = append(keys, ClosedByGatewayAuth)
+	}
+	if r.Private {
+		keys = append(keys, ClosedByPrivacy)
+	}
+	return keys
+}
 
 // Exposure says what a peer exposes that leaves one of these settings open although other has closed it.
 func Exposure(key, other string) (detail, remedy string) {
