@@ -156,8 +156,10 @@ func (m *promises) mixForms(id claimID, c *claim) {
 	own := ownedBy(id.namespace, id.item)
 	if since := m.formsOf(own); since&^c.forms != 0 {
 		c.forms |= since
-		c.survives = min(c.survives, c.promised())
-		c.spare = min(c.spare, c.survives)
+		if id.trashed || id.is(byName) || id.is(byFollow) { // an import gives a pin no weaker form than it saved
+			c.survives = min(c.survives, c.promised())
+			c.spare = min(c.spare, c.survives)
+		}
 	}
 	m.allowForms(own, c.forms)
 }

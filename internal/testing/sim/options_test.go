@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/api/apitest"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -20,8 +21,9 @@ func TestOptionsInAMixedCluster(t *testing.T) {
 	slow.Test(t)
 	every := apitest.EveryOption(t)
 	every.Mode, every.ReplicationFactorMin, every.ReplicationFactorMax = api.ModeRecursive, 2, 3
-	every.UserAllocations, every.PinUpdate, every.ExpireAt = nil, api.Cid{}, time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
-	simulate(t, Options{Peers: 3, CommandVersion: 1}, func(c *Cluster) {
+	every.UserAllocations, every.Prefer, every.PinUpdate, every.ExpireAt = nil, nil, api.Cid{}, time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
+	required := func(c *config.Config) { c.Tags = map[string]string{"region": "eu", "disk": "ssd"} }
+	simulate(t, Options{Peers: 3, CommandVersion: 1, Configure: required}, func(c *Cluster) {
 		w := &Workload{Clients: 3, Keys: 5, Each: 1000, Think: time.Second}
 		w.Begin(c)
 		ask := func(p *Peer) error {
