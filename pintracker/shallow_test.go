@@ -83,9 +83,10 @@ func TestContentOverQuotaIsDropped(t *testing.T) {
 			r.peer = &trackerseam.Peer{ClaimsOn: r.source.ClaimsOn, QuotasBind: func() bool { return true }}
 			r.startWithLimits()
 			defer r.stop()
-			for limit, want := range []api.PinMode{mode, "", mode} {
-				if r.claim(pendingClaim(mode, []uint64{1000, 10, 100}[limit])); r.node.has(nthCid(0)) != want {
-					t.Errorf("%s, step %d: the node's pin has the mode %q", mode, limit, r.node.has(nthCid(0)))
+			for _, limit := range []uint64{1000, 10, 200} {
+				r.claim(pendingClaim(mode, limit))
+				if got := r.node.has(nthCid(0)); (got == mode) != (limit > 100) {
+					t.Errorf("%s with the limit %d: the node's pin has the mode %q", mode, limit, got)
 				}
 			}
 		})

@@ -80,8 +80,8 @@ func TestBulkLinesOnTheWire(t *testing.T) {
 	for _, of := range []reflect.Type{reflect.TypeFor[api.PinOptions](), reflect.TypeFor[api.Pin]()} {
 		for field := range of.Fields() {
 			name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-			// Claimed has no JSON name, and no earlier version has the field.
-			if tag, has := field.Tag.Lookup("codec"); has && field.Name != "Claimed" && tag != name+",omitempty" {
+			// These have no JSON name, and no earlier version has the field.
+			if tag, has := field.Tag.Lookup("codec"); has && field.Name != "Claimed" && field.Name != "Renewed" && tag != name+",omitempty" {
 				t.Errorf("%s is sent as %q, and earlier versions know it as %q", field.Name, tag, name)
 			}
 		}

@@ -104,8 +104,8 @@ func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOp
 	if cmd.Sharding = change; code == "" || code != form.Code() || req.Shards != nil || change.To.Target().Shards > 0 {
 		return cmd, nil // the write needs no new stripes
 	}
-	decision, err := w.by.place(ctx, sharding.StripeRequest(req.Cid, cmd.Pin.PinOptions, code))
-	return cmd, sharding.CheckStripe(code, decision, err)
+	_, err = w.by.place(ctx, sharding.StripeRequest(req.Cid, cmd.Pin.PinOptions, code))
+	return cmd, sharding.CheckStripe(code, err)
 }
 
 // nextForm returns the change that a write makes to the form of current, or nil.

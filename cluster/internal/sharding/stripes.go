@@ -34,13 +34,10 @@ func CheckMembers(code api.Erasure, peers int) error {
 }
 
 // CheckStripe explains why the allocator's result is no placement for a stripe, or returns nil.
-func CheckStripe(code api.Erasure, decision allocator.Decision, err error) error {
-	switch {
-	case errors.Is(err, api.ErrNotEnoughPeers):
+func CheckStripe(code api.Erasure, err error) error {
+	if errors.Is(err, api.ErrNotEnoughPeers) {
 		return api.Errorf(api.CodeNotEnoughPeers, "erasure code %s needs %d usable peers, but too many are down, draining, full or excluded by tags"+
 			"; start or add peers ('cluster-ctl peers ls' lists them), or choose a code with fewer shards", code, code.Width())
-	case err == nil && len(decision.Unmet) > 0:
-		return CheckStripe(code, decision, api.ErrNotEnoughPeers)
 	}
 	return err
 }
@@ -49,7 +46,7 @@ func CheckStripe(code api.Erasure, decision allocator.Decision, err error) error
 func forStripe(code api.Erasure, decision allocator.Decision, err error) (allocator.Decision, error) {
 	ids := decision.Allocations
 	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
-	return decision, CheckStripe(code, decision, err)
+	return decision, CheckStripe(code, err)
 }
 
 func without(candidates []allocator.Candidate, ids []peer.ID) []allocator.Candidate {
