@@ -42,6 +42,9 @@ func devCommand(p program) *cli.Command {
 }
 
 func (p program) dev(c *cli.Context) (err error) {
+	if _, err := p.checkVariables(); err != nil {
+		return err
+	}
 	dir := c.String("dir")
 	if dir == "" {
 		if dir, err = os.MkdirTemp("", "holdfast-dev-"); err != nil {

@@ -27,7 +27,7 @@ func (e environment) settings(c *cli.Context) (config.Effective, error) {
 	return datadir.LoadSettings(c.String("dir"), e.lookup, flags)
 }
 
-// checkVariables returns an error for unknown variables that look security-related, and warnings
+// checkVariables returns an error for unknown variables that were meant for the peer, and warnings
 // for other unknown ones and for certificates that SSL_CERT_FILE fails to supply.
 func (e environment) checkVariables() ([]string, error) {
 	if e.all == nil {

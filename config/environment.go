@@ -1,17 +1,21 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // otherVariables are the CLUSTER_ variables that the programs read and that are not settings.
 var otherVariables = []string{"CLUSTER_DIR", "CLUSTER_INIT", "CLUSTER_FOUNDER", "CLUSTER_JOIN", "CLUSTER_SECRET", "CLUSTER_SECRET_FILE",
-	"CLUSTER_CREDENTIALS", "CLUSTER_CREDENTIALS_FILE", "CLUSTER_TOKEN", "CLUSTER_FORCE_HTTP", "CLUSTER_CTL_HOST", "CLUSTER_CTL_SECRET", "CLUSTER_IMPORT_TOKEN",
-	"CLUSTER_NAMESPACE", "CLUSTER_CTL_CLUSTER", "CLUSTER_CTL_BACKUP_TARGET", "CLUSTER_CTL_BACKUP_CACHE"}
+	"CLUSTER_CREDENTIALS", "CLUSTER_CREDENTIALS_FILE", "CLUSTER_TOKEN", "CLUSTER_CTL_HOST", "CLUSTER_CTL_SECRET", "CLUSTER_IMPORT_TOKEN",
+	"CLUSTER_NAMESPACE", "CLUSTER_CTL_CLUSTER", "CLUSTER_CTL_BACKUP_TARGET", "CLUSTER_CTL_BACKUP_CACHE",
+	"CLUSTER_DIST_SITE", "CLUSTER_DIST_PASSWORD", "CLUSTER_DIST_SECRET_KEY_FILE"}
 
 // ipfsClusterKeys maps IPFS Cluster's variables to Holdfast's settings. An empty key means that
 // there is no equivalent.
@@ -49,30 +53,35 @@ var ipfsClusterKeys = map[string]string{
 }
 
 var (
-	// securityRelated matches variable names that concern authentication or encryption.
-	securityRelated = regexp.MustCompile(`AUTH|CREDENTIAL|PASSW|USERS?(_|$)|TLS|SSL|CERT|SECRET|TOKEN`)
-	// injectedByKubernetes matches the variables that Kubernetes sets for a service named "cluster".
-	injectedByKubernetes = regexp.MustCompile(`^CLUSTER_([A-Z0-9_]+_)?(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT(_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)?)$`)
+	// otherIPFSClusterVariable matches the variables of IPFS Cluster that ipfsClusterKeys and droppedSettings lack.
+	otherIPFSClusterVariable = regexp.MustCompile(`^CLUSTER_((CRDT|PINSVCAPI|IPFSHTTP|STATELESS|PUBSUBMON|BALANCED|NUMPIN|PINQUEUE|BADGER3?|LEVELDB|` +
+		`PEBBLE|PUBSUB|CONNECTIONMANAGER|RESOURCEMANAGER)_[A-Z0-9_]+|(MONITORPING|PEERWATCH|STATESYNC|PINRECOVER)INTERVAL|DIALPEERTIMEOUT|` +
+		`ENABLERELAYHOP|PEERSTOREFILE|DISK_METRIC(TTL|TYPE)|METRICS_(PROMETHEUSENDPOINT|REPORTINGINTERVAL))$`)
+	// securityRelated matches the names under which someone may try to set credentials or TLS.
+	securityRelated = regexp.MustCompile(`^CLUSTER_((ADMIN|API)_)?((BASIC_?)?AUTH(_|$)|CREDENTIAL|PASSW|USERS?(_|$)|TLS|SSL|SECRET)`)
+	// injectedByKubernetes matches the entries that Kubernetes adds for a service whose name begins with "cluster".
+	injectedByKubernetes = regexp.MustCompile(`^CLUSTER_([A-Z0-9_]+_)?((SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|` +
+		`PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)=|PORT=\w+://)`)
 )
 
-// CheckEnvironment looks for CLUSTER_ variables ("NAME=value") that are not settings. It returns an
-// error for those that look security-related, because ignoring them could leave the peer
-// unprotected, and a warning for each of the others.
+const seeConfigShow = "; 'cluster-service config show' lists the settings with their variables"
+
+// CheckEnvironment looks for variables ("NAME=value") that are not settings. It returns an error for each that
+// was meant for the peer, because it is misspelt or belongs to IPFS Cluster. Any other CLUSTER_ variable is taken
+// for another program's, and gets a remark.
 func CheckEnvironment(environment []string) (remarks []string, err error) {
 	var problems []error
-	for _, entry := range environment {
+	for _, entry := range slices.Sorted(slices.Values(environment)) {
 		name, value, _ := strings.Cut(entry, "=")
-		if !strings.HasPrefix(name, "CLUSTER_") || isVariable(name) || injectedByKubernetes.MatchString(name) {
+		if isVariable(name) || injectedByKubernetes.MatchString(entry) {
 			continue
 		}
-		text := name + " is not a setting and has no effect" + hint(name)
-		if securityRelated.MatchString(name) && value != "" {
-			problems = append(problems, errors.New(text))
-		} else {
-			remarks = append(remarks, text)
+		if hint, meant := meantForPeer(name, value); meant {
+			problems = append(problems, fmt.Errorf("%s is not a setting and would have no effect, so unset it%s", name, hint))
+		} else if strings.HasPrefix(name, "CLUSTER_") {
+			remarks = append(remarks, name+" is not a setting and has no effect"+seeConfigShow)
 		}
 	}
-	slices.Sort(remarks)
 	return remarks, errors.Join(problems...)
 }
 
@@ -86,47 +95,37 @@ func isVariable(name string) bool {
 	})
 }
 
-// hint suggests what to set instead of an unknown variable.
-func hint(name string) string {
-	key, ours := ipfsClusterKeys[name]
-	switch {
-	case ours && key != "":
-		return fmt.Sprintf(": it is an IPFS Cluster variable; use %s (%s)", Variable(key), key)
-	case ours:
-		return ": it is an IPFS Cluster variable with no equivalent"
+// meantForPeer reports whether an unknown variable was meant to configure the peer, and suggests what to set instead.
+func meantForPeer(name, value string) (hint string, meant bool) {
+	if name == "CLUSTER_ID" { // many programs have one
+		_, err := peer.Decode(value)
+		return ipfsClusterHint(name), err == nil
 	}
-	near, distance := "", len(name)/8+1
-	for _, s := range settings {
-		for _, v := range []string{Variable(s.key), Variable(s.key) + "_FILE"} {
-			if d := editDistance(name, v); d < distance {
-				near, distance = v, d
-			}
-		}
+	if hint := ipfsClusterHint(name); hint != "" {
+		return hint, value != ""
 	}
-	if near != "" {
-		return fmt.Sprintf("; did you mean %s?", near)
+	if near := cmp.Or(misspeltVariable(name), misplacedVariable(name)); near != "" {
+		return cmp.Or(ipfsClusterHint(near), fmt.Sprintf("; did you mean %s?", near)), true
 	}
-	return "; 'cluster-service config show' lists the settings with their variables"
+	rest, prefixed := strings.CutPrefix(name, "CLUSTER_")
+	section, _, _ := strings.Cut(strings.ToLower(rest), "_")
+	// Other programs have logs and disks too.
+	inSection := prefixed && isSection(section) && section != "log" && section != "disk"
+	return seeConfigShow, inSection || securityRelated.MatchString(name) && value != ""
 }
 
-// editDistance returns the Levenshtein distance between a and b.
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
+// ipfsClusterHint says what replaces a variable of IPFS Cluster. It returns "" for any other name.
+func ipfsClusterHint(name string) string {
+	const origin = ": it is an IPFS Cluster variable"
+	key, listed := ipfsClusterKeys[name]
+	switch dropped, noted := droppedSettings[name]; {
+	case isVariable(name):
+	case key != "":
+		return fmt.Sprintf("%s; use %s (%s)", origin, Variable(key), key)
+	case noted:
+		return origin + "; " + dropped.note
+	case listed || otherIPFSClusterVariable.MatchString(name):
+		return origin + " with no equivalent"
 	}
-	for i := range len(a) {
-		before := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			above := row[j+1]
-			cost := 1
-			if a[i] == b[j] {
-				cost = 0
-			}
-			row[j+1] = min(row[j]+1, above+1, before+cost)
-			before = above
-		}
-	}
-	return row[len(b)]
+	return ""
 }

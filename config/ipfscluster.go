@@ -359,7 +359,7 @@ func IPFSClusterVariables(environment []string) (notes []string) {
 	var read, dropped []string
 	for _, entry := range environment {
 		switch name, _, _ := strings.Cut(entry, "="); {
-		case !strings.HasPrefix(name, "CLUSTER_") || isVariable(name) || injectedByKubernetes.MatchString(name):
+		case !strings.HasPrefix(name, "CLUSTER_") || isVariable(name) || injectedByKubernetes.MatchString(entry):
 		case ipfsClusterKeys[name] != "" || name == "CLUSTER_ID" || name == "CLUSTER_PRIVATEKEY":
 			read = append(read, name)
 		default:

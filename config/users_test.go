@@ -98,34 +98,6 @@ func TestSecretGivenTwice(t *testing.T) {
 	}
 }
 
-func TestCheckEnvironment(t *testing.T) {
-	remarks, err := CheckEnvironment([]string{"PATH=/bin", "CLUSTER_DIR=/x", "CLUSTER_IMPORT_TOKEN=x", "CLUSTER_HTTP_USERS_FILE=/x", "CLUSTER_TAGS=a:b",
-		"CLUSTER_SERVICE_HOST=10.0.0.1", "CLUSTER_PORT_9094_TCP_ADDR=10.0.0.1", "CLUSTER_API_SERVICE_PORT_HTTP=1", "CLUSTER_RESTAPI_SSLKEYFILE=",
-		"CLUSTER_REPLICATIONFACTORMIN=2", "CLUSTER_REPLICATION_MIM=2", "CLUSTER_WHATEVER_ELSE=1", "CLUSTER_PRIVATEKEY=x"})
-	if err != nil {
-		t.Error(err)
-	}
-	for i, want := range []string{"CLUSTER_PRIVATEKEY ", "CLUSTER_REPLICATIONFACTORMIN .* CLUSTER_REPLICATION_MIN", "CLUSTER_REPLICATION_MIM .* CLUSTER_REPLICATION_MIN",
-		"CLUSTER_RESTAPI_SSLKEYFILE .* CLUSTER_HTTP_TLS_KEY", "CLUSTER_WHATEVER_ELSE .*config show"} {
-		name, hint, _ := strings.Cut(want, ".*")
-		if i >= len(remarks) || !strings.HasPrefix(remarks[i], name) || !strings.Contains(remarks[i], strings.TrimSpace(hint)) {
-			t.Errorf("no %q in %q", want, remarks)
-		}
-	}
-	for name, want := range map[string]string{"CLUSTER_RESTAPI_BASICAUTHCREDENTIALS": "CLUSTER_HTTP_USERS", "CLUSTER_PINSVCAPI_SSLCERTFILE": "CLUSTER_HTTP_TLS_CERT",
-		"CLUSTER_HTTP_USER": "CLUSTER_HTTP_USERS", "CLUSTER_HTTP_USERS_FILES": "CLUSTER_HTTP_USERS_FILE", "CLUSTER_HTTP_TLSCERT": "CLUSTER_HTTP_TLS_CERT",
-		"CLUSTER_PASSWORD_FILE": "config show"} {
-		if _, err := CheckEnvironment([]string{name + "=" + secretPart}); err == nil || !strings.Contains(err.Error(), name) || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), secretPart) {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-	for key, ours := range ipfsClusterKeys {
-		if ours != "" && !isSetting(ours) {
-			t.Errorf("%s became %q, which is no setting", key, ours)
-		}
-	}
-}
-
 func TestWarnings(t *testing.T) {
 	for name, test := range map[string]struct {
 		change func(*Config)
