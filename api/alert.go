@@ -134,6 +134,7 @@ const (
 	AlertPinsUnmended = "unmended"    // the peer has lost blocks that no other peer can supply
 	AlertFollow       = "follow"      // a followed name has been failing for a long time
 	AlertName         = "name"        // an owned name cannot be renewed
+	AlertDerivedKey   = "derived_key" // a published pinset has a key that join tokens reveal
 	AlertUnproven     = "unproven"    // another peer failed a storage proof
 	AlertPinsUnusable = "unusable"    // the peer is allocated content that can never be pinned
 )

@@ -10,7 +10,8 @@ import (
 )
 
 // PublishPinset publishes the pinset of Config.Namespace under an IPNS name, which other clusters can follow.
-// The CIDs and names of its pins become public. The result has no Root until the first index is complete.
+// The namespace must be named, also the default one, because the CIDs and names of its pins become public.
+// The result has no Root until the first index is complete.
 func (c *Client) PublishPinset(ctx context.Context) (api.Publication, error) {
 	return invoke(ctx, c.sender, ops.Publish, operation.None{})
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
@@ -21,11 +22,18 @@ func pinsetPublishCommand(p *program) *cli.Command {
 		Usage: "Make the CIDs and names of a namespace's pins public under an IPNS name",
 		Description: "Anyone who learns the IPNS name can list the CID, name, size and mode of every present and future pin of the " +
 			"namespace, and so read its content. Metadata is not published. The cluster keeps the list current; a pin appears once it " +
-			"is complete. Needs the scope admin, and the setting ipfs.public to reach other clusters.\n\n" +
+			"is complete. Needs --namespace or --yes, the scope admin, and the setting ipfs.public to reach other clusters.\n\n" +
 			"Example:\n  cluster-ctl pinset publish --namespace datasets",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print only the IPNS name"}},
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "without --namespace, confirm that the default namespace is published"},
+			&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print only the IPNS name"},
+		},
 		Action: func(c *cli.Context) error {
-			publication, err := p.cluster.PublishPinset(c.Context)
+			if c.String("namespace") == "" && !c.Bool("yes") {
+				return usagef("this would make the CIDs and names of all pins in the default namespace public; " +
+					"choose what to publish with --namespace, or add --yes to confirm")
+			}
+			publication, err := p.cluster.In(cmp.Or(c.String("namespace"), api.DefaultNamespace)).PublishPinset(c.Context)
 			return p.printPublication(c, publication, err)
 		},
 	}

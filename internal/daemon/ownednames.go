@@ -59,6 +59,6 @@ func (d *Daemon) openOwnedNames() []operation.Binding {
 		Peers:  func() contract.Reading { return d.blockSources().NewSession() },
 		Permit: func(context.Context, api.Cid) (api.PinMode, error) { return api.ModeRecursive, nil }})
 	d.naming.leader = naming.NewLeader(deps)
-	d.alertSources = append(d.alertSources, d.naming.leader.Conditions)
+	d.alertSources = append(d.alertSources, d.naming.leader.Conditions, d.publicationConditions)
 	return append(d.ownedNames().Bindings(), d.naming.leader.Bindings()...)
 }

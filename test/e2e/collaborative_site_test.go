@@ -24,7 +24,7 @@ func TestMirroredDistributionSite(t *testing.T) {
 	origin := newCluster(t, 1, collaborating())
 	source, key := origin.peers[0], filepath.Join(origin.base, "release")
 	source.mustCtl(time.Minute, "dist", "keygen", "--no-password", key)
-	name := strings.TrimSpace(source.mustCtl(time.Minute, "pinset", "publish", "-Q"))
+	name := strings.TrimSpace(source.mustCtl(time.Minute, "pinset", "publish", "--yes", "-Q"))
 	follower := followPinset(t, origin, name, "10MB")
 	var site struct{ Root, Name string }
 	for i, version := range []string{"v1.0.0", "v1.1.0"} {

@@ -86,7 +86,7 @@ func TestCollaborativeCluster(t *testing.T) {
 	for i := range byte(9) {
 		add(1 + i)
 	}
-	name := strings.TrimSpace(source.mustCtl(time.Minute, "pinset", "publish", "-Q"))
+	name := strings.TrimSpace(source.mustCtl(time.Minute, "pinset", "publish", "--yes", "-Q"))
 	full, small := followPinset(t, origin, name, "10MB"), followPinset(t, origin, name, "90kB")
 	if all, some := awaitMirror(t, full, name, 10), awaitMirror(t, small, name, 10); len(all) != 10 || len(some) != 4 {
 		t.Fatalf("the followers keep %d and %d pins, want 10 and 4", len(all), len(some))
@@ -182,7 +182,7 @@ func TestFollowerMissesAPublication(t *testing.T) {
 		}
 	}
 	add("first")
-	name := strings.TrimSpace(source.mustCtl(time.Minute, "pinset", "publish", "-Q"))
+	name := strings.TrimSpace(source.mustCtl(time.Minute, "pinset", "publish", "--yes", "-Q"))
 	follower := followPinset(t, origin, name, "1MB")
 	awaitMirror(t, follower, name, 1)
 	resolve := func(p *testPeer) string { return p.proxied("name/resolve?nocache=true&arg="+name, "") }
@@ -222,7 +222,7 @@ func TestFollowerWithinAQuota(t *testing.T) {
 	for i := range byte(6) {
 		add(i)
 	}
-	name := strings.TrimSpace(source.mustCtl(time.Minute, "pinset", "publish", "-Q"))
+	name := strings.TrimSpace(source.mustCtl(time.Minute, "pinset", "publish", "--yes", "-Q"))
 	id, err := source.rest.ID(t.Context())
 	if err != nil {
 		t.Fatal(err)

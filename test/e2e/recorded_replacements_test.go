@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,6 +39,7 @@ func TestRecordedReplacements(t *testing.T) {
 		u.awaitMigration()
 		u.checkKept()
 		u.finish()
+		u.awaitKeyAlert()
 		for _, p := range c.peers {
 			p.checkIntact()
 		}
@@ -102,8 +104,19 @@ func (u *underWay) beginFollows() {
 	u.Follow = u.via.awaitFollow(u.t, name, api.FollowFetching, u.cid("site 1").String())
 	u.via.mustCtl(time.Minute, "namespace", "create", "acme")
 	u.via.mustCtl(time.Minute, "--namespace", "acme", "follow", "add", u.Unresolved)
-	u.via.mustCtl(time.Minute, "pinset", "publish")
+	u.via.mustCtl(time.Minute, "pinset", "publish", "--yes")
 	u.awaitPublication(1)
+}
+
+// awaitKeyAlert waits for the alert about a derived key, which only a publication of release 0.3 has.
+func (u *underWay) awaitKeyAlert() {
+	eventually(u.t, time.Minute, "the alert agrees with the key", func(ctx context.Context) error {
+		alerts, err := u.via.rest.Alerts(ctx)
+		if err != nil || slices.ContainsFunc(alerts, func(a api.Alert) bool { return a.Name == api.AlertDerivedKey }) == u.Publication.RandomKey {
+			return fmt.Errorf("%+v has the alerts %+v, %v", u.Publication, alerts, err)
+		}
+		return nil
+	})
 }
 
 // awaitPublication waits until the publication has its earlier name, and at least this sequence.

@@ -41,7 +41,7 @@ func TestRestoredPinsetWaitsOnStandby(t *testing.T) {
 	}
 	source := origin.peers[0]
 	addNamed(t, source, "saved")
-	name := source.mustCtl(time.Minute, "pinset", "publish", "-Q")
+	name := source.mustCtl(time.Minute, "pinset", "publish", "--yes", "-Q")
 	var saved api.OwnedName
 	eventually(t, time.Minute, "the pin is published", func(ctx context.Context) (err error) {
 		saved, err = source.rest.OwnedName(ctx, name)
@@ -81,7 +81,7 @@ func TestRevivedPinsetFollowRemovesNothing(t *testing.T) {
 	origin, target := newCluster(t, 1, collaborating()), t.TempDir()
 	source := origin.peers[0]
 	dropped := []api.Cid{addNamed(t, source, "saved")}
-	name := source.mustCtl(time.Minute, "pinset", "publish", "-Q")
+	name := source.mustCtl(time.Minute, "pinset", "publish", "--yes", "-Q")
 	follower := followPinset(t, origin, name, "1MB")
 	awaitMirror(t, follower, name, 1)
 	own := addNamed(t, follower, "own").String()

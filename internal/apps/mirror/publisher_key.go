@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -225,4 +226,19 @@ func (w *worker) announceOwned(ctx context.Context, name api.OwnedName) error {
 	w.announced = publication.Root
 	_, err = w.change(ctx, func(p *api.Publication) { p.Sequence = max(p.Sequence, name.Sequence) })
 	return err
+}
+
+// maxNamedInAlert limits the namespaces that an alert lists.
+const maxNamedInAlert = 5
+
+// Conditions returns an alert while a pinset is published with a derived key.
+func (p *Publisher) Conditions() []api.Condition {
+	entries, _ := p.records.List(caller.Self(context.Background()), api.AllNamespaces) // Lead reports a failure
+	var derived alerts.Failures
+	for _, entry := range entries {
+		if !entry.Value.RandomKey {
+			derived.Add(entry.Value.Name, entry.Namespace, time.Time{})
+		}
+	}
+	return derived.Raise(api.AlertDerivedKey, "", "anyone who has had a join token can publish another pinset as "+derived.List(maxNamedInAlert))
 }

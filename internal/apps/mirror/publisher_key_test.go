@@ -104,6 +104,9 @@ func (w *world) wantOwned(t *testing.T, p *Publisher, name string, random bool) 
 		len(names) != 1 || names[0].Name != name || names[0].Path != targetOf(got).Path {
 		t.Fatalf("%+v has the names %+v, want %s", got, names, name)
 	}
+	if alerts := p.Conditions(); (len(alerts) == 0) != random {
+		t.Errorf("the key is random: %t; alerts: %+v", random, alerts)
+	}
 	return names[0]
 }
 

@@ -108,9 +108,6 @@ func (p *Publisher) maintain(ctx context.Context, namespace string) {
 		default:
 			if w == nil || !created.Equal(publication.Created) {
 				w, created = &worker{Publisher: p, namespace: namespace, incomplete: incomplete}, publication.Created
-				if !publication.RandomKey {
-					p.Logger.Warn("the key of a published pinset is derived from the cluster secret; replace it with 'cluster-ctl pinset rekey'", "namespace", namespace)
-				}
 			}
 			err = w.report(ctx, w.publish(ctx, publication))
 		}

@@ -4,6 +4,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/param"
 )
 
 var publicationErrors = route.WithCodes(tenancyWriteErrors, api.CodeNotFound, api.CodeUnsupported)
@@ -12,8 +13,16 @@ var publicationErrors = route.WithCodes(tenancyWriteErrors, api.CodeNotFound, ap
 var Publish = operation.Op[operation.None, api.Publication]{
 	Method: "POST", Path: "/publications", Scope: api.ScopeAdmin, Reach: route.OneNamespace, Audited: true,
 	Summary: "Publishes the namespace's pinset under an IPNS name and keeps it current. The CIDs, names, sizes and modes " +
-		"of its pins become public; their metadata does not. If it is published already, nothing changes.",
-	Errors: route.WithCodes(publicationErrors, api.CodeOverQuota),
+		"of its pins become public; their metadata does not. If it is published already, nothing changes. " +
+		"The parameter `namespace` is required, also for `default`.",
+	Errors: route.WithCodes(publicationErrors, api.CodeOverQuota), Example: "namespace=default",
+	Params: param.List[operation.None]{{Read: func(_ *operation.None, from param.Source) error {
+		if from.Query.Get(route.NamespaceParam) == "" {
+			return api.Errorf(api.CodeInvalid, "this would make the CIDs and names of all pins in the default namespace public; "+
+				"name the namespace to publish, as in namespace=default")
+		}
+		return nil
+	}}},
 }
 
 // Publications lists the published pinsets.

@@ -105,6 +105,9 @@ var kinds = []Kind{
 		Meaning: "The peer is public, or its gateway is open, while another peer's is [closed](../guides/security.md#private-clusters). " +
 			"Or the setting in `subject` closed the cluster of a [restored backup](restore.md#settings-that-closed-access), and is open here.",
 		Remedy: "Set ipfs.public, ipfs.gateway_auth and http.users as on the other peers or in the saved cluster, or confirm the difference."},
+	{Name: "derived_key", Summary: "others can sign a published pinset", Leader: true,
+		Meaning: "The key of a [published pinset](../guides/collaborative.md) is derived from the cluster's first secret, so anyone who has had a join token can sign for it.",
+		Remedy:  "Run 'cluster-ctl --namespace NAME pinset rekey --yes', and give the followers the new name."},
 	{Name: "link", Summary: "PEER cannot reach other peers that are up",
 		Meaning: "The peer cannot reach the peer in `subject`, which is up.",
 		Remedy:  "Open the cluster port (cluster.listen, 9096) between the machines, and check cluster.announce."},
