@@ -21,6 +21,15 @@ type address struct {
 	peer   peer.ID // set for HTTP over libp2p
 }
 
+// inTheClear reports whether requests cross the network unencrypted, and to which host.
+func (a address) inTheClear() (host string, clear bool) {
+	u, err := url.Parse(a.base)
+	if err != nil || a.socket != "" || a.peer != "" {
+		return "", false
+	}
+	return u.Hostname(), syntax.InTheClear(u)
+}
+
 // parseAddr parses a multiaddr, a URL or host:port.
 func parseAddr(text string, https bool) (address, error) {
 	if !strings.HasPrefix(text, "/") {

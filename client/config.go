@@ -34,6 +34,8 @@ type Config struct {
 	Namespace string
 	// HTTPS enables TLS for addresses that specify neither http nor https.
 	HTTPS bool
+	// ForceHTTP allows sending User, Password or Token to another host without TLS. Otherwise New fails.
+	ForceHTTP bool
 	// TLS configures https connections. If it is nil, the system's root CAs are used.
 	TLS *tls.Config
 	// Timeout limits each attempt: until the response is complete, or for a stream until it begins. It
@@ -81,6 +83,10 @@ func New(config Config) (*Client, error) {
 		at, err := parseAddr(strings.TrimSpace(addr), config.HTTPS)
 		if err != nil {
 			return nil, err
+		}
+		if host, clear := at.inTheClear(); clear && !config.ForceHTTP && (config.User != "" || config.Token != "") {
+			return nil, api.Errorf(api.CodeInvalid, "credentials would be sent unencrypted to %q; use https, "+
+				"or accept that with --force-http (Config.ForceHTTP in Go)", host)
 		}
 		t := target{base: at.base, http: shared, capabilities: new(capabilityCache)}
 		switch {

@@ -41,6 +41,9 @@ func addCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
+			if err := refuseUnencryptedPasswords(c); err != nil {
+				return err
+			}
 			p.warnOfUnusedAddFlags(c)
 			a := &addRun{program: p, coded: c.String("erasure") != "", quiet: c.Bool("quiet"), quieter: c.Bool("quieter"), array: c.Bool("no-stream"), resume: c.Bool("resume"),
 				files: filetree.Form{Paths: c.Args().Slice(), Recursive: c.Bool("recursive"), Stdin: p.in,

@@ -46,7 +46,7 @@ func globalFlags() []cli.Flag {
 			Usage: "authenticate with an API token or access `TOKEN`; implies --https unless --force-http is set"},
 		&cli.StringFlag{Name: "namespace", EnvVars: []string{namespaceVariable},
 			Usage: "act in the namespace `NAME`; a token without the scope admin can name only its own", DefaultText: "the token's namespace, or the one named default"},
-		&cli.BoolFlag{Name: "force-http", Aliases: []string{"f"}, EnvVars: []string{"CLUSTER_FORCE_HTTP"}, Usage: "send credentials over plain HTTP, without a warning"},
+		&cli.BoolFlag{Name: "force-http", Aliases: []string{"f"}, EnvVars: []string{"CLUSTER_FORCE_HTTP"}, Usage: "send credentials over plain HTTP, which is otherwise refused for another host"},
 	}
 }
 
@@ -74,7 +74,7 @@ func splitHosts(list string) (addrs []string) {
 
 // connect builds the API client from the global flags.
 func (p *program) connect(c *cli.Context) error {
-	config := client.Config{Addrs: splitHosts(c.String("host")), HTTPS: c.Bool("https"), Timeout: timeoutFlag(c),
+	config := client.Config{Addrs: splitHosts(c.String("host")), HTTPS: c.Bool("https"), Timeout: timeoutFlag(c), ForceHTTP: c.Bool("force-http"),
 		Read: api.ReadPoint{Consistent: c.Bool("consistent"), Index: c.Uint64("wait-index"), Local: c.Bool("local-read")}}
 	var err error
 	if config.Token, err = syntax.Token(c.String("token")); err != nil {
@@ -110,14 +110,15 @@ func (p *program) connect(c *cli.Context) error {
 	if c.Bool("debug") {
 		config.HTTPClient = p.debugClient(config)
 	}
-	if p.cluster, err = client.New(config); err != nil {
+	if p.cluster, err = client.New(config); err != nil && !usesLogin(c) && c.Args().First() != "login" {
+		config.User, config.Token = "", "" // help works even where credentials are refused
+		p.cluster, err = client.New(config)
+	}
+	if err != nil {
 		if strings.Contains(c.String("host"), "@") { // do not quote the address: it may contain part of a password
 			return usagef("--host: invalid address; pass the user and password with --basic-auth, not in the address")
 		}
 		return usagef("--host: %v", err)
-	}
-	if (config.User != "" || config.Token != "") && !c.Bool("force-http") && c.Args().First() != "completion" {
-		p.warnOfPlainHTTP(config.Addrs)
 	}
 	return nil
 }

@@ -5,16 +5,15 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"net/netip"
 	"net/url"
 	"os"
 	"slices"
 	"strings"
 
-	"github.com/multiformats/go-multiaddr"
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
@@ -101,40 +100,12 @@ func flagValues(args []string, name string) (values []string) {
 	return values
 }
 
-// warnOfPlainHTTP warns if credentials would reach another host unencrypted. It does not refuse, because
-// an address that says http has always been accepted. Scripts that parse JSON on stderr get no warning.
-func (p *program) warnOfPlainHTTP(addrs []string) {
-	if p.JSON && !p.Terminal {
-		return
-	}
-	for _, addr := range addrs {
-		host := plainHTTPHost(addr)
-		if ip, err := netip.ParseAddr(host); host == "" || strings.EqualFold(host, "localhost") || err == nil && (ip.IsLoopback() || ip.IsUnspecified()) {
-			continue
-		}
-		p.Notef("warning: credentials are sent unencrypted to %s; use https in --host, or add --force-http to accept this", show.Name(host))
-	}
-}
-
-// plainHTTPHost returns the host of an address that asks for HTTP without TLS, or else "".
-func plainHTTPHost(addr string) (host string) {
-	if u, err := url.Parse(addr); err == nil && u.Scheme == "http" {
-		return u.Hostname()
-	}
-	parts, _ := multiaddr.NewMultiaddr(addr) // other addresses have no parts
-	plain := false
-	for _, part := range parts {
-		switch part.Protocol().Code {
-		case multiaddr.P_IP4, multiaddr.P_IP6, multiaddr.P_DNS, multiaddr.P_DNS4, multiaddr.P_DNS6:
-			host = part.Value()
-		case multiaddr.P_HTTP:
-			plain = true
-		case multiaddr.P_TLS, multiaddr.P_HTTPS, multiaddr.P_P2P:
-			return ""
+// refuseUnencryptedPasswords fails if an argument is a URL whose password would reach another host unencrypted.
+func refuseUnencryptedPasswords(c *cli.Context) error {
+	for _, arg := range c.Args().Slice() {
+		if at, err := url.Parse(arg); err == nil && at.User != nil && syntax.InTheClear(at) && !c.Bool("force-http") {
+			return usagef("credentials would be sent unencrypted to %s; use https, or accept that with --force-http", show.Name(at.Hostname()))
 		}
 	}
-	if !plain {
-		return ""
-	}
-	return host
+	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -17,15 +18,15 @@ import (
 )
 
 // The command has a surplus argument, so it fails before it connects to any address.
-func TestWarningAboutUnencryptedCredentials(t *testing.T) {
-	for line, warns := range map[string]bool{
+func TestUnencryptedCredentialsAreRefused(t *testing.T) {
+	for line, refused := range map[string]bool{
 		"--token t --host http://peer.example:9094":                                 true,
 		"--token t --host HTTP://192.0.2.1":                                         true,
 		"--basic-auth a:b --host /dns4/peer.example/tcp/80/http":                    true,
 		"--token t --host https://a.example,http://b.example":                       true,
 		"--token t --host http://localhost.example":                                 true,
 		"--token t --host http://peer.example --force-http":                         false,
-		"--token t --host http://peer.example --enc json":                           false,
+		"--token t --host http://peer.example --enc json":                           true,
 		"--host http://peer.example":                                                false,
 		"--token t --host peer.example:9094":                                        false,
 		"--token t --host /dns4/peer.example/tcp/443":                               false,
@@ -37,8 +38,32 @@ func TestWarningAboutUnencryptedCredentials(t *testing.T) {
 		var out, errOut strings.Builder
 		p := &program{Screen: show.Screen{Out: &out, Err: &errOut}}
 		p.run(t.Context(), strings.Fields("cluster-ctl "+line+" id surplus"))
-		if strings.Contains(errOut.String(), "unencrypted") != warns || !strings.Contains(errOut.String(), "takes no argument") {
-			t.Errorf("%s: %s", line, errOut.String())
+		if got := errOut.String(); strings.Contains(got, "--force-http") != refused || strings.Contains(got, "takes no argument") == refused {
+			t.Errorf("%s: %s", line, got)
+		}
+	}
+}
+
+// The context has ended, so no command connects to any address.
+func TestUnencryptedCredentialsOfSourcesAreRefused(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for line, refused := range map[string]bool{
+		"import-pins --from http://kubo.example --from-token s3cr3t":              true,
+		"import-pins --from /dns4/kubo.example/tcp/5001 --from-token s3cr3t":      true,
+		"import-pins --from http://ann:s3cr3t@kubo.example":                       true,
+		"add http://ann:s3cr3t@files.example/a":                                   true,
+		"--force-http import-pins --from http://kubo.example --from-token s3cr3t": false,
+		"--force-http add http://ann:s3cr3t@files.example/a":                      false,
+		"import-pins --from https://kubo.example --from-token s3cr3t":             false,
+		"import-pins --from http://kubo.example":                                  false,
+		"--token s3cr3t --host http://peer.example help":                          false,
+	} {
+		var out, errOut strings.Builder
+		p := &program{Screen: show.Screen{Out: &out, Err: &errOut}}
+		p.run(ctx, strings.Fields("cluster-ctl "+line))
+		if got := errOut.String(); strings.Contains(got, "--force-http") != refused || strings.Contains(got, "s3cr3t") {
+			t.Errorf("%s: %s", line, got)
 		}
 	}
 }

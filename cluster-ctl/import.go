@@ -114,7 +114,7 @@ type importFailure struct {
 // fromURL opens a Kubo node or a pinning service as the source. It rejects the contacted peer's own
 // node, which may be external: each import would find the pins that the previous one created.
 func (r *importRun) fromURL(c *cli.Context) (err error) {
-	options := source.Options{Token: c.String("from-token"),
+	options := source.Options{Token: c.String("from-token"), ForceHTTP: c.Bool("force-http"),
 		Notify: func(text string) { r.Notef("note: %s", show.Sentence(text)) }}
 	if r.pins, err = source.OpenWith(c.Context, c.String("from"), options); err != nil || r.pins.Node == "" {
 		return err

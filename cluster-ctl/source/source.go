@@ -49,6 +49,8 @@ type Source struct {
 type Options struct {
 	// Token is the access token of a pinning service, or one from Kubo's API.Authorizations.
 	Token string
+	// ForceHTTP allows sending the token, or a password in the address, to another host without TLS.
+	ForceHTTP bool
 	// Notify receives notes for the user, such as a wait before a retry. It may be nil.
 	Notify func(text string)
 }
@@ -69,6 +71,9 @@ func OpenWith(ctx context.Context, address string, options Options) (Source, err
 	}
 	if options.Token, err = syntax.Token(options.Token); err != nil {
 		return Source{}, api.Errorf(api.CodeInvalid, "%w", err)
+	}
+	if (options.Token != "" || base.User != nil) && syntax.InTheClear(base) && !options.ForceHTTP {
+		return Source{}, api.Errorf(api.CodeInvalid, "credentials would be sent unencrypted to %q; use https, or accept that with --force-http", base.Hostname())
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.ResponseHeaderTimeout = idleTimeout

@@ -58,7 +58,8 @@ type login struct {
 func (r *run) restAt(e Endpoint, s Step) *client.Client {
 	key := login{e, r.tokens[s.Namespace][s.By].Secret}
 	if r.clients[key] == nil {
-		config := client.Config{Addrs: []string{e.REST}, Token: key.token, HTTPClient: &http.Client{Transport: recorder{r, e.Transport, e.REST, ""}}}
+		config := client.Config{Addrs: []string{e.REST}, Token: key.token, ForceHTTP: true,
+			HTTPClient: &http.Client{Transport: recorder{r, e.Transport, e.REST, ""}}}
 		if s.By == operator {
 			config.User, config.Password = AdminUser, AdminPassword
 		}

@@ -38,7 +38,7 @@ func withOperator(peers int) Options {
 
 func (d movedDAG) operator() *client.Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return d.Leader().Dial(ctx, "restapi") }
-	c, err := client.New(client.Config{Addrs: []string{"http://restapi"}, User: "operator", Password: operatorPassword,
+	c, err := client.New(client.Config{Addrs: []string{"http://restapi"}, User: "operator", Password: operatorPassword, ForceHTTP: true,
 		HTTPClient: &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}})
 	d.must(err)
 	return c.In(api.AllNamespaces)
