@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// A gateway serves another peer's content without credentials, while the APIs require them.
+// A public gateway serves another peer's content without credentials, while the APIs require them.
 func TestGatewayOfTheCluster(t *testing.T) {
 	dir := t.TempDir()
 	first, _ := start(t, holdfast.Options{Dir: filepath.Join(dir, "first"), Settings: quiet("first")})
@@ -27,6 +27,7 @@ func TestGatewayOfTheCluster(t *testing.T) {
 	}
 	settings := quiet("second")
 	settings["ipfs.gateway_listen"], settings["restapi.listen"], settings["http.users"] = "/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/tcp/0", "ann:secret"
+	settings["ipfs.gateway_auth"] = "false"
 	second, _ := start(t, holdfast.Options{Dir: filepath.Join(dir, "second"), Join: token, Settings: settings})
 
 	file := filepath.Join(dir, "file")

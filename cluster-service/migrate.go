@@ -222,6 +222,7 @@ func (p program) probeNode(c *cli.Context) (map[string]any, error) {
 	if settings.IPFSNodeAuth != "" {
 		fmt.Fprintf(p.out, "The node's credentials are not saved: set %s for the daemon too, or set ipfs.node_auth.\n",
 			config.Variable("ipfs.node_auth"))
+		fmt.Fprintln(p.out, "Like the node, the peer's APIs require credentials: set http.users, unless the cluster has users.")
 	}
 	return map[string]any{"ipfs.node": at}, nil
 }

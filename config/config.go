@@ -43,12 +43,13 @@ type Config struct {
 	TLSKey       string
 	TLSExcept    []string // APIs that stay on plain HTTP
 	ClientCA     string   // PEM file of the CAs whose clients need no password
-	Insecure     bool     // allow non-loopback listeners without credentials
+	Insecure     bool     // without credentials, also serve other machines and reverse proxies
 	AllowedHosts []string // additional Host headers to accept
 	UploadPause  time.Duration
 	AccessLog    bool // log every HTTP request
 
 	clusterUsers bool // credentials are required although Users is empty, because the cluster has them
+	forceHTTP    bool // the peer may send credentials to other hosts without TLS
 
 	TrustedProxies []string // addresses and ranges of reverse proxies; see ProxyRanges
 

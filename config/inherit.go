@@ -1,8 +1,6 @@
 package config
 
 import (
-	"errors"
-
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
@@ -15,23 +13,26 @@ func (c Config) Restrictions() api.Restrictions {
 }
 
 // Inherit makes the restrictions of the cluster that a peer joined the defaults of ipfs.public and
-// ipfs.gateway_auth. source names the file that records them. It fails if the gateway then needs
-// credentials and there are none.
-func (e *Effective) Inherit(cluster api.Restrictions, source string) error {
+// ipfs.gateway_auth. source names the file that records them. The gateway of a private peer is restricted too.
+func (e *Effective) Inherit(cluster api.Restrictions, source string) {
 	if e.sources == nil {
 		e.sources = map[string]string{}
 	}
 	if cluster.Private && e.sources[publicKey] == "" {
 		e.IPFSPublic, e.sources[publicKey] = false, "file "+source
 	}
-	if !cluster.GatewayAuth || e.sources[gatewayAuthKey] != "" {
-		return nil
+	switch {
+	case cluster.GatewayAuth:
+		e.SetGatewayDefault(GatewayRestricted, source)
+	case !e.IPFSPublic:
+		e.SetGatewayDefault(GatewayRestricted, "")
 	}
-	if e.hasCredentials() {
-		e.GatewayAuth, e.GatewayDefault, e.sources[gatewayAuthKey] = true, GatewayAsSet, "file "+source
-	} else if len(e.IPFSGatewayListen) > 0 {
-		return errors.New("ipfs.gateway_listen: the cluster's gateways require credentials, and this peer has none; " +
-			"set http.users, or set ipfs.gateway_auth to false to serve all content to anyone")
+}
+
+// RequireUsers closes the APIs of a peer without credentials until it has users, unless the settings say
+// otherwise. It is for an IPFS node that required credentials, to which the APIs give access.
+func (e *Effective) RequireUsers() {
+	if !e.hasCredentials() && !e.Insecure && e.sources["http.cluster_users"] == "" {
+		e.clusterUsers = true
 	}
-	return nil
 }

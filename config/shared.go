@@ -70,6 +70,8 @@ func (s setting) canonical(c *Config) string {
 	switch field {
 	case &c.ClientCA: // paths differ between machines
 		return setOrEmpty(c.ClientCA != "")
+	case &c.GatewayAuth:
+		return fmt.Sprint(c.gatewayNeedsCredentials())
 	case &c.GatewayDenylists:
 		return setOrEmpty(len(c.GatewayDenylists) > 0)
 	case &c.sourceGateways:

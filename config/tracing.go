@@ -3,7 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"net/netip"
 	"net/url"
 	"strings"
 
@@ -64,15 +63,4 @@ func (c Config) validateTracing() (p problems) {
 	p.addIf(!(c.TracingSampleRatio >= 0 && c.TracingSampleRatio <= 1), // also true for NaN
 		"tracing.sample_ratio: %v; must be from 0 to 1, such as 0.05 for 5%% of the requests", c.TracingSampleRatio)
 	return p
-}
-
-func (c Config) tracingWarnings() []string {
-	at, err := url.Parse(strings.TrimSpace(c.TracingEndpoint))
-	if err != nil || at.Scheme != "http" || c.TracingHeaders == "" || at.Hostname() == "localhost" {
-		return nil
-	}
-	if ip, err := netip.ParseAddr(at.Hostname()); err == nil && ip.IsLoopback() {
-		return nil
-	}
-	return []string{"tracing.headers: the headers cross the network in plain text to " + at.Host + "; use https in tracing.endpoint"}
 }

@@ -35,7 +35,7 @@ func (p *problems) check(key string, err error) { p.addIf(err != nil, "%s: %w", 
 func (c Config) Validate() []error {
 	return slices.Concat(c.validateAddresses(), c.validatePlacement(), c.validateExternalNode(), c.validateNetwork(),
 		c.validateRanges(), c.validateAccess(), c.validateAuth(), c.validateTracing(), c.validateWebhooks(), c.validateProxies(), c.validateFollow(),
-		c.validateMayDiffer(), c.validateSources(), c.validatePaths())
+		c.validateMayDiffer(), c.validateSources(), c.validateCleartext(), c.validatePaths())
 }
 
 func (c Config) validateAddresses() (p problems) {
@@ -188,7 +188,8 @@ func (c Config) validateAuth() (p problems) {
 	p.addIf(len(c.RESTLibp2p) > 0 && c.ClientCA != "" && len(c.Users) == 0 && !c.clusterUsers,
 		"restapi.libp2p_listen: client certificates do not work over libp2p, so no client could authenticate; set http.users")
 	p.addIf(c.ClientCA != "" && c.TLSCert == "", "http.client_ca: client certificates require TLS; set http.tls_cert and http.tls_key")
-	p.addIf(c.GatewayAuth && !c.hasCredentials(), "ipfs.gateway_auth: no credentials are configured; set http.users or http.client_ca")
+	p.addIf(c.GatewayAuth && c.GatewayDefault == GatewayAsSet && !c.hasCredentials(),
+		"ipfs.gateway_auth: no credentials are configured; set http.users or http.client_ca")
 	p.addIf(slices.ContainsFunc(slices.Collect(maps.Keys(c.Users)), func(user string) bool { return user == "" || c.Users[user] == "" }),
 		"http.users: user names and passwords must not be empty")
 	if c.hasCredentials() || c.Insecure {
@@ -255,13 +256,7 @@ func (c Config) Warnings() []string {
 			}
 		}
 	}
-	for _, text := range c.IPFSGatewayListen {
-		if !c.GatewayAuth && !onLoopback(text) {
-			out = append(out, fmt.Sprintf("ipfs.gateway_listen: anyone who can reach %s can read the cluster's content; "+
-				"set ipfs.gateway_auth to require credentials", text))
-		}
-	}
-	return slices.Concat(out, c.swarmWarnings(), c.gatewayWarnings(), c.routingWarnings(), c.networkWarnings(), c.tracingWarnings(), c.webhookWarnings())
+	return slices.Concat(out, c.swarmWarnings(), c.gatewayWarnings(), c.routingWarnings(), c.networkWarnings(), c.webhookWarnings())
 }
 
 // onLoopback reports whether only this machine can reach an address. It returns true for an invalid

@@ -76,7 +76,7 @@ func ignoredSettings(k *kubo.Config) []string {
 			`the routers and DNS resolvers named "auto": AutoConf is off; ipfs.kubo_defaults adds only the IPNI router, so name others in ipfs.delegated_routers and ipfs.dns_resolvers`},
 		{slices.ContainsFunc(k.Ipns.DelegatedPublishers, custom), "Ipns.DelegatedPublishers: IPNS records are not sent to routers"},
 		{len(k.Routing.IgnoreProviders) > 0, "Routing.IgnoreProviders: all providers are used"},
-		{len(k.API.Authorizations) > 0, "API.Authorizations: set http.users to protect the IPFS API proxy"},
+		{len(k.API.Authorizations) > 0, "API.Authorizations: the peer's APIs refuse every request until it has users; set http.users"},
 		{len(k.Addresses.Swarm) == 0, "the empty Addresses.Swarm: the node listens on ipfs.swarm, so that other peers can reach it"},
 	})
 }

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"path"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/observing"
@@ -114,7 +117,6 @@ func (d *Daemon) listeners() []listener {
 	health := func(r *http.Request) bool { return r.URL.Path == "/health" }
 	bulk := func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == "/pins" }
 	diagnostics := []string{"/health/alerts", "/metrics", "/workers", "/debug/bundle"}
-	restricted := c.GatewayDefault == config.GatewayRestricted
 	return []listener{{&d.rest, httpserver.API{
 		Name:           "restapi",
 		Listen:         c.RESTListen,
@@ -130,6 +132,7 @@ func (d *Daemon) listeners() []listener {
 		Health:         restapi.NewHealth(d),
 		Public:         public,
 		AlwaysServe:    func(r *http.Request) bool { return slices.Contains(diagnostics, r.URL.Path) },
+		Diagnostic:     isDiagnostic,
 		Endless:        func(r *http.Request) bool { return r.URL.Path == "/events" || r.URL.Path == "/changes" || bulk(r) },
 		ChangesAccess: func(r *http.Request) bool {
 			return r.Method == http.MethodPost && (r.URL.Path == ops.ChangeSettings.Path || r.URL.Path == ops.RotateSecret.Path)
@@ -159,11 +162,22 @@ func (d *Daemon) listeners() []listener {
 		Listen:          c.IPFSGatewayListen,
 		Deny:            httpserver.DenyREST,
 		Scope:           api.ScopeRead,
-		Anonymous:       !c.GatewayAuth && !restricted,
-		SkipOriginCheck: !restricted,
+		Anonymous:       c.GatewayIsPublic(),
+		ClosedGateway:   !c.GatewayIsPublic(),
+		SkipOriginCheck: true,
 		PerClient:       c.GatewayPerClient,
 		MaxConcurrent:   gatewayConcurrency(debug.SetMemoryLimit(-1)),
 	}}}
+}
+
+// diagnosticPath matches the routes and pages that describe the peers, and neither pins nor content.
+var diagnosticPath = regexp.MustCompile(`^/(id|version|capabilities|peers|overview|workers|disks|repair|maintenance|metrics|` +
+	`health(/.*)?|monitor/metrics(/.*)?|ui/(peers(/[^/]+)?)?)$`)
+
+// isDiagnostic reports whether an operator needs r to find out why a peer has no leader.
+func isDiagnostic(r *http.Request) bool {
+	return r.Method == http.MethodGet && diagnosticPath.MatchString(r.URL.Path) && path.Clean(r.URL.Path) == strings.TrimSuffix(r.URL.Path, "/") ||
+		r.URL.Path == "/debug/bundle"
 }
 
 // openAPIs opens the HTTP listeners. Until the peer is ready they serve only health checks.
@@ -244,7 +258,7 @@ func (d *Daemon) openHandlers() {
 		Service:      service,
 		Adder:        adder,
 		Namespace:    d.state.Namespace,
-		Node:         d.readCache.Handler(d.node.RPC()),
+		Node:         d.proxiedNode(),
 		Names:        d.optionalNames(),
 		Unpinned:     d.unpinned,
 		WebUI:        d.node.WebUI(),

@@ -16,7 +16,7 @@ func (d *Daemon) linkOperations() []operation.Binding {
 	reader := sync.OnceValue(func() *content.Reader { // its sources are opened after the operations
 		return d.contentReader(tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, Wall: d.now}))
 	})
-	links := link.Service{Cluster: d.cluster, Tokens: d.state,
+	links := link.Service{Cluster: d.cluster, Tokens: d.state, AdmitsCreator: d.admitsCreator,
 		Stat: func(ctx context.Context, path api.Path) (api.Entry, error) { return reader().Stat(ctx, path) }}
 	return []operation.Binding{
 		ops.CreateDownloadLink.Bind(links.Create),

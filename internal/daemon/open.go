@@ -412,6 +412,7 @@ func (d *Daemon) openAdder() (err error) {
 		DiskSpace:      d.simulatedSpace(),
 		CheckClock:     d.cluster.CheckClock,
 		CredentialTime: d.cluster.CredentialTime,
+		AdmitsCreator:  d.admitsCreator,
 		Unresponsive:   d.unresponsive,
 	})
 	return err

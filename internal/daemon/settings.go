@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/reload"
+	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/settings"
@@ -24,7 +25,7 @@ func (d *Daemon) settingsStore() settings.Store { return settings.NewStore(d.rec
 
 func (d *Daemon) settingsOperations() []operation.Binding {
 	return settings.Service{Store: d.settingsStore(), Cluster: d.cluster, Members: d.namedMembers, Reports: d.monitor.EachSettings,
-		Preview: d.settings.Preview}.Bindings()
+		Preview: d.settings.Preview, EndGrants: d.endGrants}.Bindings()
 }
 
 // loadSettings applies the cluster-wide settings in this peer's pinset.
@@ -102,18 +103,19 @@ func (d *Daemon) confirmUsers(ctx context.Context) error {
 	return nil
 }
 
-// usersMayBeOutdated reports whether the passwords on this peer's disk must wait for confirmation. They do not
-// if no other peer leads, because the operator may need them to recover the cluster. Nor do they for diagnostics,
-// which show why the peer does not catch up.
+// usersMayBeOutdated reports whether the cluster may have withdrawn passwords that this peer still has: it has
+// not caught up since its start, or has lost contact with the leader. They still work for diagnostics, which show why.
 func (d *Daemon) usersMayBeOutdated(diagnostics bool) bool {
-	if d.usersConfirmed.Load() || !d.usesClusterUsers() {
+	switch {
+	case !d.usesClusterUsers():
+		return false
+	case !d.usersAwaited.Load(): // the log may not be open yet
+		return true
+	case diagnostics:
 		return false
 	}
-	if !d.usersAwaited.Load() { // the log may not be open yet
-		return true
-	}
-	leader, known := d.log.Leader()
-	return !diagnostics && known && leader != d.ID()
+	leader, _ := d.log.Leader()
+	return leader != d.ID() && (!d.usersConfirmed.Load() || staleness(d.log) > auth.MaxStaleness)
 }
 
 func (d *Daemon) usesClusterUsers() bool {

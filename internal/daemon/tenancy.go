@@ -25,8 +25,11 @@ func (t tokenDirectory) CatchUp(ctx context.Context) error { return t.cluster.Ba
 
 func (t tokenDirectory) NoteUse(token api.Token) { t.cluster.NoteTokenUse(token) }
 
-func (t tokenDirectory) Staleness() time.Duration {
-	if stats := t.log.Stats(); stats.State != "" && stats.LastContact >= 0 {
+func (t tokenDirectory) Staleness() time.Duration { return staleness(t.log) }
+
+// staleness returns the time since this peer last heard from a leader, or 0 on a leader.
+func staleness(log *consensus.Log) time.Duration {
+	if stats := log.Stats(); stats.State != "" && stats.LastContact >= 0 {
 		return stats.LastContact
 	}
 	return math.MaxInt64 // Raft is not running, or has never heard from a leader

@@ -15,6 +15,6 @@ func (d *Daemon) openWebhooks(g *worker.Group) error {
 	d.webhookSender = webhook.NewSender(webhook.Filter{Allow: allowed}, d.opts.Version.Version, logger)
 	d.webhookSender.Wall = d.now
 	g.AtStop("webhook connections", d.webhookSender.Close)
-	d.webhooks = webhook.NewDispatcher(webhook.Deps{Store: d.state, Log: d.log, Sender: d.webhookSender, Wall: d.now, Logger: logger})
+	d.webhooks = webhook.NewDispatcher(webhook.Deps{Store: d.state, Log: d.log, Sender: grantedPoster{d}, Wall: d.now, Logger: logger})
 	return nil
 }

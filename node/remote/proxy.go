@@ -100,7 +100,13 @@ func (p proxy) forward(w http.ResponseWriter, r *http.Request) {
 	}
 	defer done()
 	(&httputil.ReverseProxy{Transport: p.transport, FlushInterval: -1,
-		Rewrite: func(req *httputil.ProxyRequest) { req.SetURL(p.base) },
+		Rewrite: func(req *httputil.ProxyRequest) {
+			req.SetURL(p.base)
+			// The request is now this peer's. A cluster without users would refuse one that names a reverse proxy.
+			for _, name := range []string{"Via", "X-Real-Ip", "X-Forwarded-Prefix"} {
+				req.Out.Header.Del(name)
+			}
+		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			writeError(w, api.CodeOf(err).HTTPStatus(), err.Error())
 		}}).ServeHTTP(w, r.WithContext(ctx))

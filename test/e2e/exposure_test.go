@@ -53,6 +53,7 @@ func editJSON(t *testing.T, path string, edit func(map[string]any)) {
 func TestUpgradeKeepsGatewayPassword(t *testing.T) {
 	t.Parallel()
 	p := newPeer(t, workDir(t), "old", map[string]string{"CLUSTER_HTTP_USERS": "me:secret"})
+	delete(p.env, "CLUSTER_IPFS_GATEWAY_AUTH")
 	p.mustService("init")
 	editJSON(t, filepath.Join(p.dir, "cluster.json"), func(cluster map[string]any) { delete(cluster, "sum") }) // as the first release writes it
 	for start := range 2 {
@@ -69,8 +70,8 @@ func TestUpgradeKeepsGatewayPassword(t *testing.T) {
 		}
 		p.kill()
 	}
-	if got := p.logLines("ipfs.gateway_auth is not set"); len(got) != 2 {
-		t.Errorf("warnings: %q", got)
+	if _, err := os.Stat(filepath.Join(p.dir, "gateway-restricted")); err != nil { // which also closes that of a public peer
+		t.Error(err)
 	}
 }
 

@@ -62,6 +62,7 @@ func newPeer(t testing.TB, base, name string, settings map[string]string) *testP
 		"CLUSTER_CLUSTER_LISTEN":      loopback(p.ports.cluster),
 		"CLUSTER_IPFS_SWARM":          loopback(p.ports.swarm),
 		"CLUSTER_IPFS_GATEWAY_LISTEN": loopback(p.ports.gateway),
+		"CLUSTER_IPFS_GATEWAY_AUTH":   "false",
 		"CLUSTER_IPFS_PUBLIC":         "false",
 		"CLUSTER_DISK_RESERVE":        "0", // many peers share the disk
 	}

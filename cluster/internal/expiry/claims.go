@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -50,7 +51,8 @@ func (e *Expirer) remove(ctx context.Context, claim api.Claim) error {
 	return nil
 }
 
-// housekeep removes expired tokens and old audit records. Like expiry it pauses while the clocks disagree.
+// housekeep removes expired tokens, what they or revoked ones have created, and old audit records. Like expiry
+// it pauses while the clocks disagree.
 func (e *Expirer) housekeep(ctx context.Context) error {
 	now, wait := e.Clock.TimeToExpire()
 	if wait != "" || e.State.Version() < api.NamespacesSince {
@@ -58,6 +60,9 @@ func (e *Expirer) housekeep(ctx context.Context) error {
 	}
 	if err := e.expireTokens(ctx, now); err != nil {
 		return fmt.Errorf("remove expired tokens: %w", err)
+	}
+	if err := e.removeOrphanedWebhooks(ctx, now); err != nil {
+		return fmt.Errorf("remove the webhooks of revoked tokens: %w", err)
 	}
 	if err := e.trimAudit(ctx, now); err != nil {
 		return fmt.Errorf("trim the audit log: %w", err)
@@ -115,13 +120,28 @@ func (e *Expirer) expireTokens(ctx context.Context, now time.Time) error {
 	return group.Wait()
 }
 
-// orphaned reports whether token is a download link whose creating token is gone.
+// orphaned reports whether token is a download link or an upload URL whose creating token is gone.
 func (e *Expirer) orphaned(token api.StoredToken) bool {
-	if !token.IsDownloadLink() || token.Upload.Parent == "" {
-		return false
-	}
-	_, exists, err := e.State.APIToken(token.Upload.Parent)
+	return token.Upload != nil && token.Upload.Parent != "" && e.isGone(token.Upload.Parent)
+}
+
+func (e *Expirer) isGone(tokenID string) bool {
+	_, exists, err := e.State.APIToken(tokenID)
 	return err == nil && !exists
+}
+
+// removeOrphanedWebhooks removes the webhooks whose creating token is gone. They get no messages meanwhile.
+func (e *Expirer) removeOrphanedWebhooks(ctx context.Context, now time.Time) error {
+	for hook, err := range e.State.Webhooks(api.AllNamespaces) {
+		if id, byToken := strings.CutPrefix(hook.Creator, "token:"); err == nil && byToken && e.isGone(id) {
+			_, err = e.Agreement.Propose(ctx, state.RemoveWebhookCommand{Namespace: hook.Namespace, ID: hook.ID,
+				By: api.Caller{Namespace: hook.Namespace}, At: now})
+		}
+		if err != nil && api.CodeOf(err) != api.CodeNotFound {
+			return err
+		}
+	}
+	return nil
 }
 
 // trimAudit deletes the audit records older than AuditRetention. It writes to the Raft log only if

@@ -38,6 +38,7 @@ type Cluster interface {
 type Pinset interface {
 	GetMany([]cid.Cid, []api.Pin) error
 	Webhook(namespace, id string) (api.StoredWebhook, bool, error)
+	APIToken(id string) (api.StoredToken, bool, error)
 	Members() ([]api.Member, error)
 	Awaited() uint64
 	Version() uint32

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -63,12 +64,28 @@ func (r Receiver) secrets(ctx context.Context, body []byte) (result api.RestoreR
 			if _, exists, err := r.Pinset.Webhook(webhook.Namespace, webhook.ID); exists || err != nil {
 				return false, err
 			}
+			if err := r.checkCreator(webhook.Creator); err != nil {
+				return false, err
+			}
 			awaitEvents()
 			return true, r.Cluster.PutWebhook(ctx, webhook.Stored())
 		})
 	}
 	err := writes.Wait()
 	return result, err
+}
+
+// checkCreator refuses a webhook that the leader would remove at once, because its token is gone.
+func (r Receiver) checkCreator(creator string) error {
+	id, byToken := strings.CutPrefix(creator, "token:")
+	if !byToken {
+		return nil
+	}
+	_, exists, err := r.Pinset.APIToken(id)
+	if err == nil && !exists {
+		err = api.Errorf(api.CodeForbidden, "it ends with token %.64s, which is not in this cluster; restore the tokens, or add the webhook again", id)
+	}
+	return err
 }
 
 // awaitEvents waits until the leader has recorded the outcome of the restored pins, which a webhook that

@@ -32,6 +32,8 @@ type Service struct {
 	Tokens  Tokens
 	// Stat describes content, if the caller in the context may read it.
 	Stat func(context.Context, api.Path) (api.Entry, error)
+	// AdmitsCreator reports whether the user who created a link still has access.
+	AdmitsCreator func(creator string) bool
 }
 
 // Create issues a link. It expires after req.Expiry, or with the caller's token if that is sooner.
@@ -94,7 +96,7 @@ func (s Service) complete(ctx context.Context, req ops.LinkRequest) (ops.LinkReq
 	return req, nil
 }
 
-// List yields the links of the caller's namespace that have not expired, and whose creating token exists.
+// List yields the links of the caller's namespace that have not expired, and whose creator has access.
 // A caller who is not an administrator gets only its own.
 func (s Service) List(ctx context.Context) iter.Seq2[api.DownloadLink, error] {
 	return func(yield func(api.DownloadLink, error) bool) {
@@ -104,7 +106,7 @@ func (s Service) List(ctx context.Context) iter.Seq2[api.DownloadLink, error] {
 			namespace = ""
 		}
 		for token, err := range s.Tokens.APITokens(namespace) {
-			listed := err == nil && token.IsDownloadLink() && now.Before(token.ExpiresAt) &&
+			listed := err == nil && token.IsDownloadLink() && now.Before(token.ExpiresAt) && s.AdmitsCreator(token.Creator) &&
 				(by.May(api.ScopeAdmin) || token.Upload.Parent == by.Token)
 			if listed && token.Upload.Parent != "" {
 				_, listed, err = s.Tokens.APIToken(token.Upload.Parent)

@@ -70,6 +70,8 @@ type Deps struct {
 	CheckClock func() error
 	// CredentialTime returns the time against which upload URLs expire. If it is nil, Wall is used.
 	CredentialTime func() time.Time
+	// AdmitsCreator reports whether the user who created an upload URL still has access. It may be nil.
+	AdmitsCreator func(creator string) bool
 }
 
 // Service serves upload URLs and resumable uploads. It is safe for concurrent use.

@@ -132,11 +132,14 @@ func (s *Service) findURL(ctx context.Context, secret string) (api.StoredToken, 
 	return token, err
 }
 
-// ownerCheck returns a function that fails if the token that created an upload URL was revoked, or its namespace is
+// ownerCheck returns a function that fails if the token or user that created an upload URL was removed, or its namespace is
 // suspended. An upload may outlast that token's expiry, which findURL has checked.
 func (s *Service) ownerCheck(token api.StoredToken) func() error {
 	var expired bool // the leader removes an expired token, which must not look like a revocation
 	return func() error {
+		if admits := s.deps.AdmitsCreator; admits != nil && !admits(token.Creator) {
+			return errNoURL
+		}
 		if token.Upload.Parent != "" && !expired {
 			parent, found, err := s.deps.Pinset.APIToken(token.Upload.Parent)
 			if err != nil || !found {

@@ -119,9 +119,8 @@ func (c *Cluster) settings(k int) (config.Config, error) {
 	if err != nil {
 		return config.Config{}, err
 	}
-	if c.opts.Gateway { // unless ipfs.gateway_auth is set, it requires credentials if the APIs do
+	if c.opts.Gateway { // unless ipfs.gateway_auth is set, it is as closed as the APIs
 		effective.SetGatewayDefault(config.GatewayRestricted, "")
-		effective.GatewayDefault = config.GatewayAsSet
 	}
 	cfg := effective.Config
 	at := func(port int) []string {

@@ -113,7 +113,8 @@ func Notes(cluster api.Restrictions, before, after config.Config) (notes []strin
 	add(embedded && cluster.Private && !own.Private,
 		"ipfs.public is set to true, so this peer serves the content of a private cluster to the public IPFS network")
 	add(!embedded && cluster.Private, "the cluster is private, but this peer cannot restrict its external node; keep that node off the public network")
-	add(!before.GatewayAuth && own.GatewayAuth, "this peer's gateway requires credentials, like the cluster's; ipfs.gateway_auth overrides that")
+	add(len(after.IPFSGatewayListen) > 0 && before.GatewayIsPublic() && !after.GatewayIsPublic(),
+		"this peer's gateway requires credentials, like the cluster's; ipfs.gateway_auth overrides that")
 	add(cluster.Credentials && !own.Credentials, "the cluster's APIs require credentials: this peer will require the users that the cluster stores; "+
 		"if the members have only their own http.users, set that here too")
 	add(cluster.Denylists && !own.Denylists, "the cluster has denylists, and this peer has none; set ipfs.gateway_denylists")

@@ -127,7 +127,7 @@ func (s *Settings) Conditions() []api.Condition {
 // Access builds the authentication rules of the HTTP APIs from the settings. Access tokens are
 // signed with the cluster secret, so every peer accepts them.
 func Access(c config.Config, secret []byte) (auth.Config, error) {
-	a := auth.Config{Users: c.Users, Hosts: c.AllowedHosts, TokenKey: secret}
+	a := auth.Config{Users: c.Users, Hosts: c.AllowedHosts, TokenKey: secret, Insecure: c.Insecure}
 	a.ExpectUsers = settings.NeedsClusterUsers(c)
 	var err error
 	if a.Proxies, err = c.ProxyRanges(); err != nil {

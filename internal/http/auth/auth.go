@@ -17,6 +17,8 @@ import (
 type Config struct {
 	// ExpectUsers requires credentials even without Users, which the cluster has yet to supply.
 	ExpectUsers bool
+	// Insecure lets other machines and reverse proxies use the APIs while no credentials are required.
+	Insecure bool
 
 	Users    map[string]string // user name to password or bcrypt hash
 	Clients  *ClientCAs        // CAs whose certificates are accepted instead of a password; may be nil
@@ -76,6 +78,21 @@ func (p *Policy) ForDiagnostics() *Policy {
 	return &lenient
 }
 
+// current returns the latest Policy for the request that p has admitted.
+func (p *Policy) current() *Policy {
+	if p.diagnostics {
+		return p.shared.Policy().ForDiagnostics()
+	}
+	return p.shared.Policy()
+}
+
+// AdmitsCreator reports whether the user who created a link or an upload URL can still use this peer. creator
+// is an api.Caller.Principal; tokens are checked elsewhere. The holders of client certificates are not listed.
+func (p *Policy) AdmitsCreator(creator string) bool {
+	user, isUser := strings.CutPrefix(creator, "user:")
+	return !isUser || !p.Required() || p.Clients != nil || p.Users[user] != ""
+}
+
 // Required reports whether requests need credentials.
 func (p *Policy) Required() bool { return len(p.Users) > 0 || p.Clients != nil || p.ExpectUsers }
 
@@ -94,8 +111,8 @@ func (p *Policy) checkUsersKnown() *Refusal {
 		return refuse(api.CodeUnavailable, "not ready: this peer has not received any users from the cluster; try again, "+
 			"or set http.users on this peer if the cluster has none")
 	case outdated != nil && (*outdated)(p.diagnostics):
-		return refuse(api.CodeUnavailable, "not ready: this peer has started, and does not know yet whether the cluster's passwords "+
-			"have changed; try again, or use another peer")
+		return refuse(api.CodeUnavailable, "this peer has no contact with a leader or has not caught up, so it cannot tell whether the "+
+			"password has changed; try again, or use another peer. Without a quorum, only diagnostics and the peer's own http.users work")
 	}
 	return nil
 }

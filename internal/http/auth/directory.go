@@ -40,9 +40,9 @@ func (t *apiTokens) now() time.Time {
 }
 
 const (
-	// maxStaleness is how long a peer accepts tokens without contact with a leader. It bounds the time
-	// for which a revoked token works on a peer that is cut off.
-	maxStaleness    = 10 * time.Second
+	// MaxStaleness is how long a peer accepts tokens and the cluster's passwords without contact with a leader.
+	// It bounds the time for which a withdrawn one works on a peer that is cut off.
+	MaxStaleness    = 10 * time.Second
 	catchUpInterval = 100 * time.Millisecond // minimum time between two calls of Directory.CatchUp
 	catchUpTimeout  = 3 * time.Second
 )
@@ -131,13 +131,13 @@ func checkExpiry(token api.StoredToken, now time.Time) *api.Error {
 }
 
 // lookUp reads a token from this peer's Directory. It fails if the peer has had no contact with a
-// leader for maxStaleness, because the token may have been revoked since.
+// leader for MaxStaleness, because the token may have been revoked since.
 func (t *apiTokens) lookUp(id string) (api.StoredToken, bool, *api.Error) {
 	d := t.directory.Load()
 	if d == nil {
 		return api.StoredToken{}, false, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting")
 	}
-	if (*d).Staleness() > maxStaleness {
+	if (*d).Staleness() > MaxStaleness {
 		return api.StoredToken{}, false, api.Errorf(api.CodeUnavailable,
 			"this peer has no contact with a leader, so it cannot tell whether the API token was revoked; try again, or use another peer")
 	}

@@ -43,12 +43,15 @@ func (a *Authenticator) AuthenticateLink(r *http.Request) (api.StoredToken, api.
 	return token, api.Caller{From: origin(r), Namespace: token.Namespace, Token: id, Scopes: token.Scopes}, nil
 }
 
-// RecheckLink returns an error if a download link, or the token that created it, is no longer accepted.
+// RecheckLink returns an error if a download link, or the token or user that created it, is no longer accepted.
 // The link's holder learns nothing about that token, nor the reason for a suspension.
 func (a *Authenticator) RecheckLink(token api.StoredToken) *api.Error {
 	err := a.Recheck(token.ID)
 	if err == nil && token.Upload.Parent != "" {
 		err = a.Recheck(token.Upload.Parent)
+	}
+	if err == nil && !a.Policy().AdmitsCreator(token.Creator) {
+		return errNoLink
 	}
 	if err != nil && err != ErrOwnerSuspended && err.Code != api.CodeUnavailable {
 		return errNoLink

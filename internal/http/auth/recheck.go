@@ -25,13 +25,16 @@ func (p *Policy) Rechecker(r *http.Request, caller api.Caller, endless bool) fun
 	ctx, state, given := r.Context(), r.TLS, r.Header.Get("Authorization") // the handler may change r
 	admitted, began := a.tokens.now(), time.Now()
 	return func() *api.Error {
-		current, login := a.Policy(), (&http.Request{Header: http.Header{"Authorization": {given}}}).WithContext(ctx)
+		current, login := p.current(), (&http.Request{Header: http.Header{"Authorization": {given}}}).WithContext(ctx)
 		certifiedAt := began
 		if endless {
 			certifiedAt = time.Now()
 		}
 		if !current.Required() || current.Clients.accepts(state, certifiedAt) {
 			return nil
+		}
+		if refusal := current.checkUsersKnown(); refusal != nil {
+			return refusal.Err
 		}
 		if _, ok := current.accessTokenUser(login, admitted); ok {
 			return nil
@@ -50,10 +53,10 @@ func (p *Policy) Rechecker(r *http.Request, caller api.Caller, endless bool) fun
 }
 
 // SessionRechecker is Rechecker for a request that was admitted by a session, whose expiry it may outlast.
-func (a *Authenticator) SessionRechecker(r *http.Request, session string) func() *api.Error {
-	admitted := a.tokens.now()
+func (p *Policy) SessionRechecker(r *http.Request, session string) func() *api.Error {
+	admitted := p.shared.tokens.now()
 	return func() *api.Error {
-		if _, refusal := a.Policy().resumeAt(r, session, admitted); refusal != nil {
+		if _, refusal := p.current().resumeAt(r, session, admitted); refusal != nil {
 			return refusal.Err
 		}
 		return nil

@@ -22,7 +22,7 @@ func TestRequestsOutlastExpiryAndOutdatedUsers(t *testing.T) {
 		_, session, _ := p.Login(login("", ""), "ann", "right")
 		stream := p.Rechecker(certified, ann, true)
 		checks := map[string]func() *api.Error{"certificate": p.Rechecker(certified, ann, false),
-			"access token": p.Rechecker(login("", token.Token), ann, false), "session": a.SessionRechecker(login("", ""), session)}
+			"access token": p.Rechecker(login("", token.Token), ann, false), "session": p.SessionRechecker(login("", ""), session)}
 		expect := func(when string, want *api.Error) {
 			for name, check := range checks {
 				if err := check(); (err == nil) != (want == nil) {
@@ -30,11 +30,20 @@ func TestRequestsOutlastExpiryAndOutdatedUsers(t *testing.T) {
 				}
 			}
 		}
-		a.SetOutdated(func(bool) bool { return true })
-		expect("outdated users", nil)
+		outdated := true
+		a.SetOutdated(func(diagnostics bool) bool { return outdated && !diagnostics })
+		for name, check := range checks {
+			if err := check(); (err == nil) != (name == "certificate") || err != nil && err.Code != api.CodeUnavailable {
+				t.Errorf("outdated users, %s: %v", name, err)
+			}
+		}
+		if err := p.ForDiagnostics().SessionRechecker(login("", ""), session)(); err != nil {
+			t.Errorf("outdated users, diagnostics: %v", err)
+		}
 		if _, refusal := p.Resume(login("", ""), session); refusal == nil || refusal.Err.Code != api.CodeUnavailable {
 			t.Errorf("a new request of the session gets %v", refusal)
 		}
+		outdated = false
 		time.Sleep(2 * tokenTTL)
 		expect("expired", nil)
 		if stream() == nil {

@@ -59,18 +59,10 @@ func (p *Policy) Login(r *http.Request, user, secret string) (api.Caller, string
 // revoked or expired token and a changed password end it. A session cannot be guessed, so failures
 // are not throttled.
 func (p *Policy) Resume(r *http.Request, session string) (api.Caller, *Refusal) {
-	now := p.shared.tokens.now()
-	if refusal := p.checkUsersKnown(); refusal != nil {
-		credential, _, open := p.openSession(session, now)
-		if _, _, isToken := ParseToken(credential); open && !isToken {
-			return api.Caller{}, refusal
-		}
-	}
-	return p.resumeAt(r, session, now)
+	return p.resumeAt(r, session, p.shared.tokens.now())
 }
 
-// resumeAt is Resume by the users in p, even if they are outdated. The session and its access token must not have
-// expired by now.
+// resumeAt is Resume for a session and an access token that must not have expired by now.
 func (p *Policy) resumeAt(r *http.Request, session string, now time.Time) (api.Caller, *Refusal) {
 	credential, key, ok := p.openSession(session, now)
 	if !ok || p.shared.ended.contains(key) {
@@ -78,6 +70,9 @@ func (p *Policy) resumeAt(r *http.Request, session string, now time.Time) (api.C
 	}
 	if id, hash, ok := ParseToken(credential); ok {
 		return p.shared.tokens.authenticate(r, id, hash)
+	}
+	if refusal := p.checkUsersKnown(); refusal != nil {
+		return api.Caller{}, refusal
 	}
 	if user, ok := p.accessTokenUser(&http.Request{Header: http.Header{"Authorization": {"Bearer " + credential}}}, now); ok {
 		return administrator(r, user), nil

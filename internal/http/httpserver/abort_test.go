@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/ipfsproxy"
 )
@@ -41,6 +42,7 @@ func TestAbortedResponseIsDetectable(t *testing.T) {
 					name := fmt.Sprintf("TLS %t, HTTP/%s, %d bytes of a request, %d of an answer", secure, version, len(body), size)
 					f := open(t, ipfsproxy.New(ipfsproxy.Deps{Node: failingNode(size), Spools: noRoom}, ipfsproxy.Config{}).ServeHTTP, func(_ *API, s *Shared) {
 						s.Limits = Limits{Connections: 4, PerAddress: 2}
+						s.Auth.Set(auth.Config{Insecure: true}) // HTTP/1.0 is a sign of a proxy
 						if secure {
 							s.Certificate = certificate
 						}

@@ -51,14 +51,14 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		g.servePages(w, r)
 		return
 	}
-	policy := g.auth.Policy()
+	policy := g.policyFor(r)
 	r, answered := g.admitOrigin(w, r, policy)
 	if answered {
 		return
 	}
 	open := a.Open != nil && a.Open(r)
 	var err *api.Error
-	if !open {
+	if !open && !a.ClosedGateway {
 		err = checkHost(policy, r)
 	}
 	if err == nil && !a.SkipOriginCheck {
@@ -75,6 +75,14 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		g.serveProtected(w, r, policy)
 	}
+}
+
+// policyFor returns the current access rules for r.
+func (g *guard) policyFor(r *http.Request) *auth.Policy {
+	if g.api.Diagnostic != nil && g.api.Diagnostic(r) {
+		return g.auth.Policy().ForDiagnostics()
+	}
+	return g.auth.Policy()
 }
 
 // checkHost rejects an unknown host name on a peer that requires no credentials.
@@ -99,7 +107,7 @@ func isSafeHost(policy *auth.Policy, r *http.Request) bool {
 // serveOpen serves a route that needs no credentials. A caller without the metrics scope gets the
 // API's Public handler, if it has one. Wrong credentials count as a failed login.
 func (g *guard) serveOpen(w http.ResponseWriter, r *http.Request, policy *auth.Policy) {
-	caller, refusal := policy.Authenticate(r)
+	caller, refusal := g.authenticate(r, policy)
 	if refusal != nil || !policy.Required() && !isSafeHost(policy, r) {
 		caller = auth.Unauthenticated(r)
 	}
@@ -111,10 +119,7 @@ func (g *guard) serveOpen(w http.ResponseWriter, r *http.Request, policy *auth.P
 }
 
 func (g *guard) serveProtected(w http.ResponseWriter, r *http.Request, policy *auth.Policy) {
-	if g.api.AlwaysServe != nil && g.api.AlwaysServe(r) {
-		policy = policy.ForDiagnostics()
-	}
-	caller, refusal := policy.Authenticate(r)
+	caller, refusal := g.authenticate(r, policy)
 	if refusal != nil {
 		g.refuse(w, r, refusal, RefusedThrottle)
 		return
@@ -129,6 +134,9 @@ func (g *guard) serveProtected(w http.ResponseWriter, r *http.Request, policy *a
 			g.api.Deny(w, err)
 			return
 		}
+	}
+	if g.api.ClosedGateway {
+		w = &privateWriter{ResponseWriter: w}
 	}
 	endless := g.api.Endless != nil && g.api.Endless(r)
 	g.serveWhileValid(w, r, policy.Rechecker(r, caller, endless), g.next, g.api.Deny)

@@ -60,9 +60,10 @@ func (s *Sessions) cookies(r *http.Request) []*http.Cookie {
 	return r.CookiesNamed(s.guard.auth.Policy().SessionCookie())
 }
 
-// Login checks a user's password, or an API token if user is empty, and sets the session cookie.
+// Login checks a user's password, or an API token if user is empty, and sets the session cookie. It works
+// without a leader, because each page checks the session again.
 func (s *Sessions) Login(w http.ResponseWriter, r *http.Request, user, secret string) *api.Error {
-	caller, session, refusal := s.guard.auth.Policy().Login(r, user, secret)
+	caller, session, refusal := s.guard.auth.Policy().ForDiagnostics().Login(r, user, secret)
 	if refusal != nil {
 		s.guard.delayRefusal(w, r, refusal, RefusedThrottle)
 		return refusal.Err
@@ -75,7 +76,7 @@ func (s *Sessions) Login(w http.ResponseWriter, r *http.Request, user, secret st
 // Logout ends the session of r and removes its cookie.
 func (s *Sessions) Logout(w http.ResponseWriter, r *http.Request) {
 	for _, cookie := range s.cookies(r) {
-		ended := s.guard.auth.Policy().Logout(r.Context(), cookie.Value)
+		ended := s.guard.auth.Policy().ForDiagnostics().Logout(r.Context(), cookie.Value)
 		if tell := s.guard.api.Pages.LoggedOut; ended && tell != nil {
 			tell(r.Context(), cookie.Value)
 		}
@@ -95,7 +96,7 @@ func (s *Sessions) setCookie(w http.ResponseWriter, r *http.Request, value strin
 // with that caller in the context, or else deny. The request counts once toward its namespace's rate
 // limit, and ends if its session or credentials are withdrawn.
 func (s *Sessions) Admit(w http.ResponseWriter, r *http.Request, next http.Handler, deny func(http.ResponseWriter, *api.Error)) {
-	g, policy := s.guard, s.guard.auth.Policy()
+	g, policy := s.guard, s.guard.policyFor(r)
 	caller, refusal := s.identify(r, policy)
 	limit := RefusedThrottle
 	if refusal == nil {
@@ -109,7 +110,7 @@ func (s *Sessions) Admit(w http.ResponseWriter, r *http.Request, next http.Handl
 	}
 	check := policy.Rechecker(r, caller, false) // the pages have no endless streams
 	if cookies := s.cookies(r); len(cookies) == 1 {
-		check = g.auth.SessionRechecker(r, cookies[0].Value)
+		check = policy.SessionRechecker(r, cookies[0].Value)
 	}
 	g.serveWhileValid(w, r, check, next, deny)
 }
@@ -117,7 +118,7 @@ func (s *Sessions) Admit(w http.ResponseWriter, r *http.Request, next http.Handl
 func (s *Sessions) identify(r *http.Request, policy *auth.Policy) (api.Caller, *auth.Refusal) {
 	switch cookies := s.cookies(r); len(cookies) {
 	case 0:
-		return policy.Authenticate(r)
+		return s.guard.authenticate(r, policy)
 	case 1:
 		return policy.Resume(r, cookies[0].Value)
 	}

@@ -38,7 +38,7 @@ func askFrom(h http.Handler, from, url string, headers ...string) *httptest.Resp
 }
 
 func TestForwardedHeaders(t *testing.T) {
-	h := proxied(t, auth.Config{Hosts: []string{"pins.example"}})
+	h := proxied(t, auth.Config{Hosts: []string{"pins.example"}, Insecure: true})
 	const all = "For: 192.0.2.1|Proto: HTTPS|Host: pins.example|Prefix: /a/b/"
 	for _, test := range []struct{ from, host, headers, want string }{
 		{"10.0.0.1", "localhost", all, "192.0.2.1 https://pins.example/a/b"},
@@ -83,7 +83,7 @@ func TestAddressLimitAppliesToTheClientsOfAProxy(t *testing.T) {
 		<-r.Context().Done()
 	}, func(_ *API, s *Shared) {
 		s.Limits = Limits{Connections: 8, PerAddress: 1}
-		s.Auth.Set(auth.Config{Proxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}})
+		s.Auth.Set(auth.Config{Insecure: true, Proxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}})
 	})
 	for i, want := range []int{200, 200, 429} {
 		c := dial(t, f, "")

@@ -47,7 +47,7 @@ func TestChangeNeedsItsPasswordWhenTheBodyEnds(t *testing.T) {
 func TestDiagnosticsAcceptOutdatedPasswords(t *testing.T) {
 	authenticator, _ := withReplica(withAnn)
 	authenticator.SetOutdated(func(diagnostics bool) bool { return !diagnostics })
-	h := protect(authenticator, API{Deny: DenyREST, AlwaysServe: func(r *http.Request) bool { return r.URL.Path == "/metrics" }}, showCaller)
+	h := protect(authenticator, API{Deny: DenyREST, Diagnostic: func(r *http.Request) bool { return r.URL.Path == "/metrics" }}, showCaller)
 	for _, test := range []struct {
 		path, password string
 		want           int

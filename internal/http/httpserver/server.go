@@ -57,8 +57,11 @@ type API struct {
 	// Shared.Unavailable returns an error.
 	Health http.Handler
 	// AlwaysServe selects the requests that are served even while Shared.Unavailable returns an error.
-	// They must change nothing, because they are checked under auth.Policy.ForDiagnostics. It may be nil.
+	// It may be nil.
 	AlwaysServe func(*http.Request) bool
+	// Diagnostic selects the requests that are checked under auth.Policy.ForDiagnostics. They must change nothing,
+	// and show neither pins nor content. It may be nil.
+	Diagnostic func(*http.Request) bool
 	// NoBodyTimeout selects the requests whose body may pause indefinitely, because they hold no
 	// resources. It may be nil.
 	NoBodyTimeout func(*http.Request) bool
@@ -80,6 +83,9 @@ type API struct {
 	Pages *Pages
 	// Anonymous disables the credential, Host and Origin checks, for an API that is public and read-only.
 	Anonymous bool
+	// ClosedGateway marks a gateway that is not public. Shared caches may not keep its responses, and while no
+	// credentials are required it serves only the clients and pages of this machine.
+	ClosedGateway bool
 	// PerClient limits the concurrent requests of one client; 0 means no limit. See clientAddress.
 	PerClient int
 	// MaxConcurrent limits the concurrent requests of all clients; 0 means no limit. Each request holds

@@ -41,6 +41,8 @@ type Service struct {
 	Reports drift.Source
 	// Preview returns what this peer would use if the cluster had other values.
 	Preview func(Stored) *Combined
+	// EndGrants removes the webhooks, download links and upload URLs of a user. It may be nil.
+	EndGrants func(ctx context.Context, user string) error
 }
 
 // Bindings returns the operations.
@@ -115,6 +117,9 @@ func (s Service) attempt(ctx context.Context, namespace string, change api.Setti
 		if err := s.checkUsersUnused(); err != nil {
 			return entry, err
 		}
+	}
+	if err := s.endGrantsOfRemoved(ctx, old, entry.Value); err != nil {
+		return entry, err
 	}
 	return entry, s.Store.write(ctx, entry)
 }

@@ -2,7 +2,9 @@ package datadir
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/holdfast-ipfs/holdfast/config"
@@ -27,6 +29,9 @@ func LoadSettings(dir string, environment func(string) (string, bool), flags map
 	if err != nil {
 		return settings, fmt.Errorf("read the data directory: %w", err)
 	}
+	if nodeRequiresCredentials(dir, settings.Config) {
+		settings.RequireUsers()
+	}
 	gateway := config.GatewayPublic
 	if marked || predatesGatewayAuth(dir) {
 		gateway = config.GatewayRestricted
@@ -34,9 +39,22 @@ func LoadSettings(dir string, environment func(string) (string, bool), flags map
 	settings.SetGatewayDefault(gateway, marker)
 	inherited, err := LoadInherited(dir)
 	if err == nil {
-		err = settings.Inherit(inherited, filepath.Join(dir, inheritedFile))
+		settings.Inherit(inherited, filepath.Join(dir, inheritedFile))
 	}
 	return settings, cmp.Or(err, applyKuboDefaults(dir, &settings))
+}
+
+// nodeRequiresCredentials reports whether the peer has an external node with credentials, or has adopted the
+// repository of a Kubo with API.Authorizations.
+func nodeRequiresCredentials(dir string, c config.Config) bool {
+	if c.IPFSRepo == "" {
+		return c.IPFSNodeAuth != ""
+	}
+	var kubo struct {
+		API struct{ Authorizations map[string]json.RawMessage }
+	}
+	text, err := os.ReadFile(filepath.Join(c.Repository(dir), "config")) // the node reports a file that it cannot use
+	return err == nil && json.Unmarshal(text, &kubo) == nil && len(kubo.API.Authorizations) > 0
 }
 
 // predatesGatewayAuth reports whether no version with ipfs.gateway_auth has created or run the
@@ -67,7 +85,7 @@ func markRestricted(dir string) error {
 // UpgradeWarnings lists what an upgrade changes about access to the data of the peer in dir.
 // It is empty except at the first start on a directory from before ipfs.gateway_auth.
 func UpgradeWarnings(dir string, c config.Config) []string {
-	if c.GatewayDefault != config.GatewayRestricted && !predatesGatewayAuth(dir) || hasRun(dir) {
+	if marked, _ := exists(filepath.Join(dir, restrictedFile)); !marked && !predatesGatewayAuth(dir) || hasRun(dir) {
 		return nil
 	}
 	var out []string

@@ -51,7 +51,7 @@ func TestUpgradeKeepsGatewayCredentials(t *testing.T) {
 	dir := firstReleaseDir(t)
 	for start := range 2 {
 		c, warnings := gatewaySettings(t, dir, nil)
-		if !c.GatewayAuth || !strings.Contains(warnings, "still requires credentials") {
+		if !c.GatewayAuth || warnings != "" {
 			t.Errorf("start %d: gateway_auth is %t, warnings: %s", start, c.GatewayAuth, warnings)
 		}
 		unlock, err := Lock(dir)

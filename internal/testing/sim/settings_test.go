@@ -2,7 +2,8 @@ package sim
 
 import (
 	"context"
-	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -15,15 +16,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
+func allowHost(_ int, c *config.Config) { c.AllowedHosts = []string{"restapi"} }
+
 // The seven peers include learners, and the change is made through a follower.
 func TestPasswordChangesEverywhereWithinTwoSeconds(t *testing.T) {
 	slow.Test(t)
-	allowHost := func(_ int, c *config.Config) { c.AllowedHosts = []string{"restapi"} }
 	simulate(t, Options{Peers: 7, HTTP: true, ConfigurePeer: allowHost}, func(c *Cluster) {
 		driver := &modelDriver{cluster: c, transports: map[model.Peer]*http.Transport{}}
 		connect := func(p *Peer, password string) *client.Client {
 			e := driver.Endpoint(model.Peer{Number: p.number, ID: p.ID})
-			rest, err := client.New(client.Config{Addrs: []string{e.REST}, User: "ann", Password: password, HTTPClient: &http.Client{Transport: e.Transport}})
+			rest, err := client.New(client.Config{Addrs: []string{e.REST}, User: "ann", Password: password, ForceHTTP: true, HTTPClient: &http.Client{Transport: e.Transport}})
 			c.must(err)
 			return rest
 		}
@@ -48,43 +50,56 @@ func TestPasswordChangesEverywhereWithinTwoSeconds(t *testing.T) {
 	})
 }
 
-// A peer that has missed a change accepts the password on its disk only once it has found no leader.
-func TestStartingPeerRefusesAWithdrawnPassword(t *testing.T) {
+// A peer that may have missed a change accepts the passwords that it has only for diagnostics.
+func TestPeerWithoutALeaderRefusesAWithdrawnPassword(t *testing.T) {
 	slow.Test(t)
-	allowHost := func(_ int, c *config.Config) { c.AllowedHosts = []string{"restapi"} }
 	simulate(t, Options{Peers: 3, HTTP: true, ConfigurePeer: allowHost}, func(c *Cluster) {
 		driver, ctx := &modelDriver{cluster: c, transports: map[model.Peer]*http.Transport{}}, context.Background()
-		post := func(p *Peer, password, path, body string) error {
+		send := func(p *Peer, password, request, body string) error {
 			e := driver.Endpoint(model.Peer{Number: p.number, ID: p.ID})
-			r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.REST+path, strings.NewReader(body))
+			method, path, _ := strings.Cut(request, " ")
+			r, err := http.NewRequestWithContext(ctx, method, e.REST+path, strings.NewReader(body))
 			c.must(err)
 			r.SetBasicAuth("ann", password)
 			response, err := e.Transport.RoundTrip(r)
 			if err != nil {
 				return err
 			}
-			if response.Body.Close(); response.StatusCode != http.StatusOK {
-				return errors.New(response.Status)
+			text, _ := io.ReadAll(response.Body)
+			if response.Body.Close(); response.StatusCode >= http.StatusMultipleChoices {
+				return fmt.Errorf("%s %.300s", response.Status, text)
 			}
 			return nil
 		}
 		leader, late := c.Leader(), c.Follower()
-		c.until("the first password is set", func() error { return post(leader, "", "/config", `{"set":{"http.users.ann":"old"}}`) })
-		late.Stop()
-		c.must(post(leader, "old", "/config", `{"set":{"http.users.ann":"new"}}`)) // it outlasts its own password
+		onlyDiagnostics := func(when string) {
+			for _, request := range []string{"POST /token", "GET /audit", "GET /content/file/ipfs/bafkqaaa", "GET /ui/pins"} {
+				if err := send(late, "old", request, ""); err == nil || !strings.HasPrefix(err.Error(), "503") {
+					t.Errorf("%s, %s with the old password gets %v", when, request, err)
+				}
+			}
+			for _, request := range []string{"GET /id", "GET /peers", "GET /health/alerts", "GET /metrics", "GET /workers", "GET /overview", "GET /ui/"} {
+				if err := send(late, "old", request, ""); err != nil {
+					t.Errorf("%s, the operator is locked out of %s: %v", when, request, err)
+				}
+			}
+		}
+		c.until("the first password is set", func() error { return send(leader, "", "POST /config", `{"set":{"http.users.ann":"old"}}`) })
 		c.Isolate(late, true)
+		c.must(send(leader, "old", "POST /config", `{"set":{"http.users.ann":"new"}}`)) // it outlasts its own password
+		time.Sleep(11 * time.Second)
+		onlyDiagnostics("cut off")
+		late.Stop()
 		c.must(late.start())
 		time.Sleep(5 * time.Second)
-		if err := post(late, "old", "/token", ""); err == nil || !strings.HasPrefix(err.Error(), "503") {
+		if err := send(late, "old", "POST /token", ""); err == nil || !strings.HasPrefix(err.Error(), "503") {
 			t.Errorf("a starting peer answers the old password with %v", err)
 		}
 		time.Sleep(30 * time.Second)
-		if err := post(late, "old", "/token", ""); err != nil {
-			t.Errorf("a peer without a leader locks the operator out: %v", err)
-		}
+		onlyDiagnostics("restarted")
 		c.Heal()
-		c.until("the new password works", func() error { return post(late, "new", "/token", "") })
-		if post(late, "old", "/token", "") == nil {
+		c.until("the new password works", func() error { return send(late, "new", "POST /token", "") })
+		if send(late, "old", "GET /id", "") == nil {
 			t.Error("the old password still works")
 		}
 	})

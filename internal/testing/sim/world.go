@@ -128,6 +128,7 @@ func (w *world) addPeer() *Peer {
 	settings := config.New()
 	settings.PeerName = fmt.Sprintf("peer%d", number)
 	settings.BelowMaxGrace = time.Minute
+	settings.Insecure = w.options.HTTP // its clients use host names, like those of other machines
 	if w.options.Embedded {
 		w.configureEmbedded(&settings)
 	}

@@ -63,7 +63,7 @@ func (p Proxies) Resolve(r *http.Request) (*http.Request, *api.Error) {
 	for _, name := range []string{headerFor, headerProto, headerHost, headerPrefix} {
 		out.Header.Del(name)
 	}
-	if Announced(r) && !Announced(out) {
+	if namesProxy(r) && !Announced(out) {
 		out.Header.Set("Via", "1.1 unknown") // even a proxy that is not trusted limits how one can respond
 	}
 	if !p.Trusts(r.RemoteAddr) {
