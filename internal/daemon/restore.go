@@ -51,7 +51,6 @@ func (d *Daemon) restoreOperations() []operation.Binding {
 		PlaceShard: func(ctx context.Context, request ops.PlaceShardRequest) (ops.ShardPlacement, error) {
 			return ops.PlaceShard.Call(caller.Self(ctx), d.cluster.Operations(), request)
 		},
-		Open:   func() []string { return d.access().Open() },
 		Public: c.IPFSPublic || c.IPFSNode != "" || len(c.IPFSAdmit) > 0,
 		RestoreRecord: func(ctx context.Context, saved state.Record, secret state.Secret, standby bool) (bool, error) {
 			if saved.Kind == naming.KindName && standby {

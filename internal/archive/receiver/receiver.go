@@ -75,8 +75,6 @@ type Receiver struct {
 	// RestoreRecord stores a record with its secret unless the cluster has it.
 	RestoreRecord func(_ context.Context, _ state.Record, _ state.Secret, standby bool) (changed bool, err error)
 	Public        bool // IPNS records may leave the cluster
-	// Open returns importer.TenantsResult.Open.
-	Open func() []string
 }
 
 // Bindings returns the operations that the receiving peer answers.
@@ -93,7 +91,7 @@ func (r Receiver) Bindings() []operation.Binding {
 
 func (r Receiver) tenants(ctx context.Context) (operation.File, error) {
 	tenants, err := r.Importer.Tenants(ctx)
-	tenants.NamesOnStandby, tenants.Open = r.Public, r.Open()
+	tenants.NamesOnStandby = r.Public
 	return operation.File{Name: "tenants.json", Write: func(w io.Writer) error { return json.NewEncoder(w).Encode(tenants) }}, err
 }
 

@@ -57,8 +57,6 @@ type TenantsResult struct {
 	History *History       `json:",omitempty"`
 	// NamesOnStandby says that restored names do not override the records of the original cluster.
 	NamesOnStandby bool `json:",omitempty"`
-	// Open lists the settings by which the peer serves anyone; see managed.ClosedAccessKind.
-	Open []string `json:",omitempty"`
 	// Restrictions are those that every member has.
 	Restrictions *api.Restrictions `json:",omitempty"`
 }
