@@ -75,7 +75,7 @@ func addCommand(p *program) *cli.Command {
 			for _, text := range a.warnings {
 				a.warn(text)
 			}
-			a.warnOfRules(rules, nil)
+			a.warnOfRules(rules)
 			if wait.wait && !a.last.Cid.Defined() {
 				return errors.New("--wait has nothing to wait for, because the CAR has no root; use it with the part that has the root")
 			}
@@ -227,6 +227,10 @@ func (a *addRun) run(ctx context.Context, params api.AddParams) error {
 		if bar.Set(sent); a.total > 0 && !a.JSON { // a pipe may be silent itself
 			waiting.restart()
 		}
+	}
+	a.files.Again = func() {
+		a.outputs = nil
+		_ = bar.Aside(func() error { a.Notef("a file changed while it was read, so the upload begins again"); return nil })
 	}
 	err := a.send(ctx, params, func(out api.AddedOutput) error {
 		return bar.Aside(func() error { return a.output(out) })

@@ -36,7 +36,7 @@ func ignoreRules(c *cli.Context) (*ignorerules.Placed, error) {
 }
 
 // warnOfRules prints the warnings of rules after an upload.
-func (p *program) warnOfRules(rules *ignorerules.Placed, _ []string) {
+func (p *program) warnOfRules(rules *ignorerules.Placed) {
 	for _, text := range rules.Warnings() {
 		p.warn(text)
 	}

@@ -133,7 +133,7 @@ func (p *program) sync(c *cli.Context) error {
 		}
 	}
 	p.warn(result.DotFiles)
-	p.warnOfRules(rules, nil)
+	p.warnOfRules(rules)
 	text := printSync
 	if quiet {
 		text = func(w io.Writer, r dirsync.Result) { fmt.Fprintln(w, r.Cid) }
