@@ -42,7 +42,7 @@ func importPinsCommand(p *program) *cli.Command {
 			&cli.StringFlag{Name: "from-token", EnvVars: []string{"CLUSTER_IMPORT_TOKEN"}, Usage: "access `TOKEN` for the --from URL"},
 			&cli.BoolFlag{Name: "from-node", Usage: "import the pre-existing pins of the contacted peer's IPFS node"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only list what would be pinned; with --enc json, as input for 'cluster-ctl pin add --from'. " +
-				"Exits with 2 if the cluster would refuse a pin, or if every entry is invalid"},
+				"Exits with 2 if a pin would fail"},
 			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until every pin of the source has its minimum number of replicas"},
 			waitTimeoutFlag(),
 		}, pinFlags("mode", "max-size")),
@@ -137,7 +137,7 @@ func (r *importRun) fromNode(c *cli.Context) error {
 		return err
 	}
 	if len(r.options.UserAllocations) == 0 {
-		r.options.UserAllocations = []peer.ID{id.ID}
+		r.options.Prefer = []peer.ID{id.ID}
 	}
 	r.result.Handover = &api.Handover{}
 	r.pins = source.Source{Name: fmt.Sprintf("the IPFS node of %s", show.Name(id.PeerName)), Pins: func(yield func(source.Pin, error) bool) {
@@ -292,14 +292,12 @@ func (r *importRun) store(c *cli.Context) error {
 
 // preview prints what would be stored.
 func (r *importRun) preview(ctx context.Context) error {
-	count, failed, refused := 0, 0, 0
+	count, failed := 0, 0
 	forecast := r.newForecast(ctx)
 	for line := range r.lines() {
 		count++
 		if line.Err == nil {
-			if line.Err = forecast.refusal(ctx, line); line.Err != nil {
-				refused++
-			}
+			line.Err = forecast.refusal(ctx, line)
 		}
 		var err error
 		switch {
@@ -325,11 +323,8 @@ func (r *importRun) preview(ctx context.Context) error {
 	if forecast.unchecked != nil {
 		r.Notef("note: the cluster did not check whether it can place the pins: %s", show.Sentence(forecast.unchecked.Error()))
 	}
-	if r.readErr == nil && refused > 0 {
-		return api.Errorf(api.CodeInvalid, "the cluster would refuse %d pins; correct the errors above", refused)
-	}
-	if r.readErr == nil && failed > 0 && failed == count+r.unchanged {
-		return api.Errorf(api.CodeInvalid, "no pin of the source can be imported; correct the errors above")
+	if r.readErr == nil && failed > 0 {
+		return api.Errorf(api.CodeInvalid, "%d of %d pins would fail; correct the errors above", failed, count+r.unchanged)
 	}
 	return r.readErr
 }

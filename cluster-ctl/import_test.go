@@ -55,7 +55,7 @@ func TestImportPins(t *testing.T) {
 			code, out, problems := ctl(t, cluster, append(with, "--dry-run", "--enc", "json")...)
 			var line api.BulkLine
 			first, _, _ := strings.Cut(out[max(0, strings.Index(out, `{"cid":"`+a.String())):], "\n")
-			if err := json.Unmarshal([]byte(first), &line); err != nil || code != exitOK || line.Options.Name != "first" || line.Options.ReplicationFactorMin != 2 || len(cluster.pins) != 0 {
+			if err := json.Unmarshal([]byte(first), &line); err != nil || code != exitPeerError || line.Options.Name != "first" || line.Options.ReplicationFactorMin != 2 || len(cluster.pins) != 0 {
 				t.Errorf("a dry run: exit code %d, %v, %d pins\n%s%s", code, err, len(cluster.pins), out, problems)
 			}
 			if !strings.Contains(problems, "3 pins would be stored") || !strings.Contains(problems, "1 would fail") {
