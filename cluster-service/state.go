@@ -64,7 +64,8 @@ func (p program) openPinset(c *cli.Context) (admin.Pinset, error) {
 	}
 	restrictions := join.RestrictionsOf(settings.Config, datadir.ClusterUsers(loaded.Dir).InUse())
 	return admin.OpenPinset(c.Context, loaded, admin.Replication{Min: settings.ReplicationMin, Max: settings.ReplicationMax,
-		HoldVersion: settings.HoldVersion, RecordKinds: daemon.RecordKinds(), Restrictions: restrictions})
+		HoldVersion: settings.HoldVersion, RecordKinds: daemon.RecordKinds(), Restrictions: restrictions,
+		Tags: settings.Tags, Require: settings.Require, Avoid: settings.Avoid})
 }
 
 // withPinset returns an action that opens the pinset and calls do.

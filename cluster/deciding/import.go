@@ -247,6 +247,9 @@ func (c *Decider) placeImport(ctx context.Context, pin api.Pin, from *api.Import
 		have = slices.Clone(members)
 	} else if len(have) == 0 {
 		have = slices.DeleteFunc(filterMembers(named, members), c.deps.Peers.Draining)
+		if len(pin.UserAllocations) > 0 { // the operator may have named them in place of those that had it
+			have = without(have, c.excluded(&pin.PinOptions))
+		}
 	}
 	pin.ReplicationFactorMax = max(pin.ReplicationFactorMax, pin.Sharding.RootHolders())
 	lo, hi := min(pin.ReplicationFactorMin, max(len(members)-len(c.excluded(&pin.PinOptions)), 1)), pin.ReplicationFactorMax

@@ -136,7 +136,7 @@ func (r Receiver) whole(ctx context.Context, request wire.Request) (result api.R
 		r.retry(ctx, pins)
 	}
 	options := request.PinOptions()
-	options.UserAllocations = nil
+	options.Prefer = nil
 	err = r.Adder.Store(ctx, placement, options, r.blocksOf(ctx, request), func(holders []peer.ID) (err error) {
 		if result, err = resultOf(r.Importer.Import(ctx, pins, holders)); err == nil && request.Exists {
 			r.retry(ctx, pins)

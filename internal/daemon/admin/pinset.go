@@ -73,7 +73,9 @@ func OpenPinset(ctx context.Context, of datadir.Peer, defaults Replication) (Pin
 // Replication holds the settings for imports into a stopped peer: the default replication factors,
 // HoldVersion, RecordKinds and Restrictions.
 type Replication struct {
-	Min, Max int
+	Min, Max       int
+	Tags           map[string]string // of the peer
+	Require, Avoid []string          // the defaults
 	// HoldVersion keeps an import from raising the cluster's command version, which older releases
 	// could then not run.
 	HoldVersion  bool

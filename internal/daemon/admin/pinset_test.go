@@ -65,6 +65,23 @@ func dump(t *testing.T, p Pinset) (pins []api.Pin, index uint64) {
 	return pins, index
 }
 
+func TestImportIntoStoppedPeerObeysTags(t *testing.T) {
+	peer, err := datadir.Bootstrap(filepath.Join(t.TempDir(), "peer"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := OpenPinset(t.Context(), peer, Replication{Min: 1, Max: 2, Tags: map[string]string{"region": "us"}, Require: []string{"region=eu"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	pins := importedPins(t, 2)
+	pins[0].Require = []string{"region=us"}
+	if out, err := p.Import(t.Context(), linesOf(t, pins...)); err != nil || out.Changed != 1 || len(out.Failed) != 1 {
+		t.Errorf("%+v, %v", out, err)
+	}
+}
+
 // A peer that has never run imports pins through its own log, and keeps them.
 func TestImportIntoStoppedPeer(t *testing.T) {
 	peer, err := datadir.Bootstrap(filepath.Join(t.TempDir(), "peer"))

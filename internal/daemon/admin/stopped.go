@@ -196,8 +196,8 @@ func startSolo(ctx context.Context, of datadir.Peer, pinset *state.Pinset, spare
 	}
 	if err == nil {
 		s.cluster, err = cluster.New(cluster.Config{Self: self, DefaultMin: defaults.Min, DefaultMax: defaults.Max, HoldVersion: defaults.HoldVersion,
-			TrustClock: true},
-			cluster.Deps{State: pinset, Log: s.log, Membership: s.log, Peers: soloPeers{self}, Remote: soloRemote{}})
+			Require: defaults.Require, Avoid: defaults.Avoid, TrustClock: true},
+			cluster.Deps{State: pinset, Log: s.log, Membership: s.log, Peers: soloPeers{self, defaults.Tags}, Remote: soloRemote{}})
 	}
 	if err != nil {
 		return nil, errors.Join(err, closeStores())
@@ -287,10 +287,14 @@ func (s *soloLog) stop() error {
 type soloRemote struct{ cluster.Remote }
 
 // soloPeers is the view of a single-peer cluster. Free space is irrelevant, as there is no other peer.
-type soloPeers struct{ self peer.ID }
+type soloPeers struct {
+	self peer.ID
+	tags map[string]string
+}
 
 func (p soloPeers) View() []api.PeerView {
-	return []api.PeerView{{State: api.PeerUp, Report: api.PeerReport{Peer: p.self, FreeBytes: 1, Addresses: []multiaddr.Multiaddr{}}}}
+	return []api.PeerView{{State: api.PeerUp, Report: api.PeerReport{Peer: p.self, FreeBytes: 1, Addresses: []multiaddr.Multiaddr{},
+		Version: "stopped", Tags: p.tags}}} // without a version it would count as having every tag
 }
 
 func (soloPeers) Changed() <-chan struct{}         { return nil }

@@ -111,7 +111,7 @@ func New(in io.ReadSeeker, options Options) *Importer {
 }
 
 // Override returns a backup.Rules.Change that sets the replication factors that are not 0 and, if there are
-// peers, the allocations. It returns nil if that changes nothing.
+// peers, names them as the holders. It returns nil if that changes nothing.
 func Override(lo, hi int, peers []peer.ID) (func(*api.Pin), error) {
 	if err := api.ValidateFactors(lo, hi); err != nil {
 		return nil, err
@@ -130,7 +130,9 @@ func Override(lo, hi int, peers []peer.ID) (func(*api.Pin), error) {
 			pin.ReplicationFactorMax = hi
 		}
 		if len(peers) > 0 {
-			pin.Allocations = slices.Clone(peers)
+			if pin.Allocations = slices.Clone(peers); !pin.IsShard() {
+				pin.UserAllocations = slices.Clone(peers)
+			}
 		}
 	}, nil
 }
