@@ -18,7 +18,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/internal/dirsync"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/content/dagbuild"
 	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
@@ -38,7 +37,7 @@ func syncCommand(p *program) *cli.Command {
 			"the earlier versions lack. Those are unpinned once the new one has enough copies, or earlier if they are unpublished or look broken and the quota needs their room; " +
 			"pins that sync did not make are never changed. " +
 			"The options stay with the name, and a later run changes only those that it gives; --ignore adds a rule. " +
-			"--publish, --force, --allocations and --expire-in apply to one run. To resume an interrupted run, repeat the command.\n\n" +
+			"--publish, --force and --expire-in apply to one run. To resume an interrupted run, repeat the command.\n\n" +
 			"Examples:\n  cluster-ctl sync ./site --name website\n  cluster-ctl sync ./site --name website --keep 3 --publish www\n" +
 			"  cluster-ctl sync --list --name website",
 		Flags: slices.Concat([]cli.Flag{
@@ -98,7 +97,7 @@ func (p *program) syncOptions(c *cli.Context) (o dirsync.Options, err error) {
 	if err := ops.CheckSyncMetadata(o.Params.Metadata); err != nil {
 		return o, usagef("%v", err)
 	}
-	if _, err := dagbuild.NewFormat(o.Params); err != nil {
+	if err := o.CheckFormat(); err != nil {
 		return o, usagef("cannot sync: %v", err)
 	}
 	return o, nil

@@ -137,7 +137,7 @@ func syncFlagsOf(o api.SyncOptions) string {
 		if key, found := strings.CutPrefix(name, "meta-"); found {
 			add("metadata", key+"="+query.Get(name))
 		} else {
-			add(name, query.Get(name))
+			add(strings.TrimPrefix(name, "user-"), query.Get(name))
 		}
 	}
 	return strings.Join(flags, " ")

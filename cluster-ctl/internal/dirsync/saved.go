@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dagbuild"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
@@ -80,7 +81,7 @@ func (c Change) apply(o api.SyncOptions) (api.SyncOptions, error) {
 		return o, refusef("--clear: %v; a sync also has keep, hidden, ignore, ignore-rules-path, %s", err, strings.Join(FormatFlags, ", "))
 	}
 	o.Pin = ofPin.Apply(o.Pin).Amended(c.Pin)
-	o.Pin.ExpireAt, o.Pin.UserAllocations = time.Time{}, nil
+	o.Pin.ExpireAt = time.Time{}
 	if c.Keep != nil {
 		o.Keep = *c.Keep
 	}
@@ -129,10 +130,16 @@ func addRules(all []api.SyncRules, rules api.SyncRules) []api.SyncRules {
 	return slices.Insert(all, at, rules)
 }
 
+// CheckFormat finds an invalid format without the cluster.
+func (o *Options) CheckFormat() error {
+	_, err := dagbuild.NewFormat(o.Params)
+	return err
+}
+
 // Use makes o follow saved, except for the Format and the Ignore rules, which the caller interprets.
 func (o *Options) Use(saved Saved) {
 	pin := saved.Pin
-	pin.Name, pin.ExpireAt, pin.UserAllocations = o.Params.Name, o.Params.ExpireAt, o.Params.UserAllocations
+	pin.Name, pin.ExpireAt = o.Params.Name, o.Params.ExpireAt
 	o.Saved, o.Keep, o.Hidden, o.Params.PinOptions = saved, saved.Keep, saved.Hidden, pin
 }
 

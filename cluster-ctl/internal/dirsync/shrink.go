@@ -7,10 +7,9 @@ import (
 	"strconv"
 
 	"github.com/dustin/go-humanize"
-	"github.com/ipfs/boxo/ipld/merkledag"
-	"github.com/ipfs/boxo/ipld/unixfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dagbuild"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -32,7 +31,7 @@ func (r *run) shrunk(ctx context.Context, live string) (reason string, _ error) 
 		limit := max(2*entries+1, entries+leastLostEntries)
 		var count int
 		if count, err = r.countEntries(ctx, old.Cid, limit); count >= limit {
-			return fmt.Sprintf("the source has shrunk to %d files and directories, from %d or more in %s", entries, count, live), nil
+			return fmt.Sprintf("the source has shrunk from the %d or more files and directories of %s to %d", count, live, entries), nil
 		}
 	}
 	if err != nil && r.holdersAreDown(ctx, live) {
@@ -80,7 +79,7 @@ func (r *run) countEntries(ctx context.Context, root api.Cid, limit int) (count 
 }
 
 // entriesBelow counts the files and directories below a block of the tree.
-func (t *tree) entriesBelow(b *block) (count int, _ error) {
+func (t *tree) entriesBelow(b *block) (int, error) {
 	if b == nil || b.leaf {
 		return 0, nil
 	}
@@ -88,26 +87,12 @@ func (t *tree) entriesBelow(b *block) (count int, _ error) {
 	if err != nil {
 		return 0, err
 	}
-	node, err := merkledag.DecodeProtobuf(stored.head)
-	if err != nil {
-		return 0, err
-	}
-	info, err := unixfs.FSNodeFromBytes(node.Data())
-	if err != nil || !info.IsDir() {
-		return 0, err
-	}
-	prefix := 0 // of the names in a sharded directory; a link to an inner shard has nothing else
-	if info.Type() == unixfs.THAMTShard {
-		prefix = len(strconv.FormatUint(info.Fanout()-1, 16))
-	}
-	for _, link := range node.Links() {
-		below, err := t.entriesBelow(t.find(link.Cid))
+	links, count, err := dagbuild.DirectoryLinks(stored.head)
+	for _, link := range links {
+		below, err := t.entriesBelow(t.find(link))
 		if count += below; err != nil {
 			return 0, err
 		}
-		if len(link.Name) > prefix {
-			count++
-		}
 	}
-	return count, nil
+	return count, err
 }

@@ -90,7 +90,10 @@ func copiesWarning(by api.Caller, version api.Claim, want *api.PinOptions) strin
 // optionsAfter returns the options that a version gets if it is pinned again. It assumes that the cluster's defaults have not changed.
 func (s Service) optionsAfter(version api.Claim, pin api.SyncPin) api.PinOptions {
 	o, have := s.asNewest(api.PinRequest{Cid: version.ID.Cid}, pin, []api.Claim{version}).Options, version.Options
-	o.Mode, o.Protect, o.UserAllocations = have.Mode, o.Protect || have.Protect, nil
+	o.Mode, o.Protect, o.Prefer = have.Mode, o.Protect || have.Protect, nil
+	if s.Pinset.Version() < api.NamedHoldersSince {
+		o.UserAllocations = nil
+	}
 	if version.Inherited.Replication || o.ReplicationFactorMin != 0 || o.ReplicationFactorMax != 0 {
 		o.ReplicationFactorMin = cmp.Or(o.ReplicationFactorMin, have.ReplicationFactorMin)
 		o.ReplicationFactorMax = cmp.Or(o.ReplicationFactorMax, have.ReplicationFactorMax)

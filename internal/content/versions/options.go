@@ -65,6 +65,7 @@ func shownBy(name string, versions []api.Claim) api.SyncOptions {
 	have := newest.Options
 	pin.Origins, pin.Priority, pin.Protect, pin.SpreadBy, pin.Metadata = have.Origins, have.Priority, have.Protect, have.SpreadBy, maps.Clone(have.Metadata)
 	maps.DeleteFunc(pin.Metadata, func(key, _ string) bool { return strings.HasPrefix(key, metaName) || key == managed.SyncHeldBackKey })
+	pin.UserAllocations = have.UserAllocations
 	if !newest.Inherited.Replication {
 		pin.ReplicationFactorMin, pin.ReplicationFactorMax = have.ReplicationFactorMin, have.ReplicationFactorMax
 	}

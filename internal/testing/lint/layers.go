@@ -173,7 +173,7 @@ var layers = []layer{
 	{pkg: "internal/http/tenancy", may: []string{"cluster", "state", "internal/traffic", "internal/http/auth", "internal/observe/eventfeed", "internal/observe/webhook", "internal/pinset/denyrules"}, why: "it only narrows the cluster to one namespace"},
 	{pkg: "internal/observe/tracing", may: []string{"rpc", "internal/http/auth", "internal/http/httpx", "internal/observe/tracing/span"}, why: whyFeature},
 	{pkg: "internal/observe/tracing/span", why: "the core packages import it"},
-	{pkg: "internal/content/versions", may: []string{"internal/content/reuse", "internal/replica/replace", "internal/replica/writeack"}, why: whyFeature},
+	{pkg: "internal/content/versions", may: []string{"state", "internal/content/reuse", "internal/pinset/records", "internal/replica/replace", "internal/replica/writeack"}, why: whyFeature},
 	{pkg: "internal/content/link", may: []string{"internal/http/auth"}, why: whyFeature},
 	{pkg: "internal/pinset/sorted", why: whyFeature},
 	{pkg: "internal/content/upload", may: with(storage, "internal/http/auth", "internal/http/httpx"), why: whyFeature},
