@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 )
@@ -68,6 +70,38 @@ func TestStoredMeansTwoCopies(t *testing.T) {
 						}
 					}
 				}
+			})
+		})
+	}
+}
+
+// A check that outlasts the request shows in the status, also if it concerns a shard.
+func TestStatusShowsARunningCheck(t *testing.T) {
+	for name, options := range map[string]api.PinOptions{"whole": replicas(1, 2), "stripes": {Erasure: "2+1"}} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, three, func(c *Cluster) {
+				d := c.newAddedDAG()
+				d.add(api.DefaultNamespace, options)
+				time.Sleep(10 * time.Second)
+				for _, p := range c.Peers() {
+					p.fault.Store(new(func(op fake.Op) error {
+						if op.Name == "complete" && (op.Cid == d.root.Cid) == (options.Erasure == "") {
+							time.Sleep(5 * time.Second)
+						}
+						return nil
+					}))
+				}
+				c.must(c.Use(c.Follower(), time.Hour, func(ctx context.Context, via *cluster.Cluster) error {
+					info, err := via.Recover(ctx, d.root, false)
+					if reports := copies.In(info); err != nil || reports.Checking < 2 || reports.Complete < 2 {
+						t.Errorf("after the request: %+v, %v", info.PeerMap, err)
+					}
+					time.Sleep(5 * time.Minute)
+					if info, err = via.Status(ctx, d.root, false); copies.In(info).Checking > 0 {
+						t.Errorf("after the check: %+v", info.PeerMap)
+					}
+					return err
+				}))
 			})
 		})
 	}
