@@ -99,7 +99,7 @@ func addFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "partial", Usage: "accept a CAR that lacks blocks or a root, as one part of a split CAR"},
 		&cli.BoolFlag{Name: "complete", Hidden: true}, // the default
 		&cli.BoolFlag{Name: "resume", Usage: "upload one large file so that it continues after a broken connection, or when the command is run again"},
-		&cli.BoolFlag{Name: "wait", Usage: "wait until the pin has its minimum number of replicas"},
+		&cli.BoolFlag{Name: "wait", Usage: "wait until the pin is stored"},
 		waitTimeoutFlag(),
 		&cli.BoolFlag{Name: "nocopy", Hidden: true},
 		&cli.BoolFlag{Name: "hidden", Aliases: []string{"H"}, Usage: "include files whose names start with a dot; likely secrets, such as .env and .git, also need an --ignore rule for or against them"},

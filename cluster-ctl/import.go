@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"iter"
 	"os"
@@ -43,8 +44,9 @@ func importPinsCommand(p *program) *cli.Command {
 			&cli.BoolFlag{Name: "from-node", Usage: "import the pre-existing pins of the contacted peer's IPFS node"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only list what would be pinned; with --enc json, as input for 'cluster-ctl pin add --from'. " +
 				"Exits with 2 if a pin would fail"},
-			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until every pin of the source has its minimum number of replicas"},
+			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until every pin of the source is stored"},
 			waitTimeoutFlag(),
+			&cli.BoolFlag{Name: "include-failed", Hidden: true}, // the default
 		}, pinFlags("mode", "max-size")),
 		Action: func(c *cli.Context) error {
 			options, err := p.pinOptions(c)
@@ -219,7 +221,8 @@ func hashOf(c api.Cid) [16]byte {
 // lines yields the pins that the cluster lacks or has with a smaller depth.
 func (r *importRun) lines() iter.Seq[api.BulkLine] {
 	return func(yield func(api.BulkLine) bool) {
-		number := 0
+		number, seed := 0, maphash.MakeSeed()
+		firstNames := map[[16]byte]uint64{} // hashes of the names under which the source first lists its CIDs
 		for pin, err := range r.pins.Pins {
 			if err != nil {
 				r.mu.Lock()
@@ -230,9 +233,15 @@ func (r *importRun) lines() iter.Seq[api.BulkLine] {
 			if !r.deepest.Covers(pin.Options.Mode) {
 				pin.Options.Mode = r.deepest
 			}
+			separate := false // a further name of a CID gets a record of its own
 			if pin.Err == nil {
-				key := hashOf(pin.Cid)
-				if mode, known := r.existing[key]; known && mode.Covers(pin.Options.Mode) {
+				key, name := hashOf(pin.Cid), maphash.String(seed, pin.Options.Name)
+				if first, listed := firstNames[key]; listed {
+					separate = pin.Options.Name != "" && name != first
+				} else {
+					firstNames[key] = name
+				}
+				if mode, known := r.existing[key]; known && mode.Covers(pin.Options.Mode) && !separate {
 					r.mu.Lock()
 					r.unchanged++
 					if r.waiter != nil {
@@ -244,7 +253,7 @@ func (r *importRun) lines() iter.Seq[api.BulkLine] {
 				r.existing[key] = pin.Options.Mode // the source may list a CID twice
 			}
 			number++
-			line := api.BulkLine{Line: number, Cid: pin.Cid, Options: r.options.Under(pin.Options)}
+			line := api.BulkLine{Line: number, Cid: pin.Cid, Options: r.options.Under(pin.Options), Separate: separate}
 			if err := pin.Err; err != nil || line.Options.Validate() != nil {
 				line.Err = api.AsError(errors.Join(err, line.Options.Validate()))
 			}
