@@ -135,6 +135,7 @@ paths:
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
         - $ref: '#/components/parameters/pin-erasure'
+        - $ref: '#/components/parameters/pin-prefer'
       requestBody:
         content:
           multipart/form-data:
@@ -247,6 +248,7 @@ paths:
         - $ref: '#/components/parameters/pagination-limit'
         - $ref: '#/components/parameters/pagination-count'
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -310,6 +312,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -396,6 +399,7 @@ paths:
             minimum: 0
             type: integer
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -525,6 +529,17 @@ paths:
     post:
       description: 'Scope: `admin`.'
       operationId: postBackupSchedule
+      parameters:
+        - description: 'the options to reset: archive, keep, keep-daily, keep-last, keep-monthly, keep-weekly, keep-within, limit-rate, recipient, s3-cacert, s3-region, skip-secrets'
+          in: query
+          name: clear
+          schema:
+            type: string
+        - description: reset every option that the body does not give
+          in: query
+          name: replace-options
+          schema:
+            type: boolean
       requestBody:
         content:
           application/octet-stream:
@@ -585,7 +600,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Sets or replaces the schedule of content backups, if the leader can write to the archive. The archive must exist. A scheduled backup in progress starts again with the new settings.
+      summary: Sets or changes the schedule of content backups, if the leader can write to the archive. The archive must exist. A field that is absent, empty or 0 keeps its value. A cluster with IPNS keys or webhooks needs `recipients` or `skip_secrets`. A scheduled backup in progress starts again with the new settings.
   /backup/schedule/run:
     post:
       description: 'Scope: `admin`.'
@@ -738,6 +753,8 @@ paths:
                     path: /pins/sync
                   - method: POST
                     parameters:
+                      - clear
+                      - replace-options
                       - force
                       - name
                       - mode
@@ -760,6 +777,7 @@ paths:
                       - max-size
                       - shard
                       - erasure
+                      - prefer
                       - namespace
                     path: /pins/{cid}
                   - method: POST
@@ -809,10 +827,13 @@ paths:
                       - max-size
                       - shard
                       - erasure
+                      - prefer
                       - namespace
                     path: /add
                   - method: POST
                     parameters:
+                      - clear
+                      - replace-options
                       - force
                       - name
                       - mode
@@ -835,10 +856,13 @@ paths:
                       - max-size
                       - shard
                       - erasure
+                      - prefer
                       - namespace
                     path: /pins/ipfs/{path...}
                   - method: POST
                     parameters:
+                      - clear
+                      - replace-options
                       - force
                       - name
                       - mode
@@ -861,10 +885,13 @@ paths:
                       - max-size
                       - shard
                       - erasure
+                      - prefer
                       - namespace
                     path: /pins/ipns/{path...}
                   - method: POST
                     parameters:
+                      - clear
+                      - replace-options
                       - force
                       - name
                       - mode
@@ -887,6 +914,7 @@ paths:
                       - max-size
                       - shard
                       - erasure
+                      - prefer
                       - namespace
                     path: /pins/ipld/{path...}
                   - method: POST
@@ -950,6 +978,7 @@ paths:
                       - limit
                       - count
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /allocations
@@ -968,12 +997,14 @@ paths:
                       - limit
                       - count
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /pinlist
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /allocations/{cid}
@@ -994,6 +1025,7 @@ paths:
                       - limit
                       - count
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /pins
@@ -1002,12 +1034,14 @@ paths:
                       - local
                       - omit-remote
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /pins/{cid}
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /pins/{cid}/explain
@@ -1016,12 +1050,14 @@ paths:
                       - since
                       - follow
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /changes
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                     path: /id
                   - method: GET
@@ -1033,6 +1069,7 @@ paths:
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                     path: /peers
                   - method: POST
@@ -1131,6 +1168,9 @@ paths:
                       - type
                       - created-after
                       - created-before
+                      - consistent
+                      - local-read
+                      - wait-index
                       - namespace
                     path: /usage
                   - method: GET
@@ -1195,12 +1235,14 @@ paths:
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /orbitdb
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /orbitdb/{manifest}
@@ -1217,6 +1259,9 @@ paths:
                       - after
                       - oldest
                       - follow
+                      - consistent
+                      - local-read
+                      - wait-index
                       - namespace
                     path: /events
                   - method: GET
@@ -1288,6 +1333,7 @@ paths:
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /publications
@@ -1316,16 +1362,19 @@ paths:
                     parameters:
                       - namespace
                       - consistent
+                      - local-read
                       - wait-index
                     path: /webhooks
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                     path: /webhooks/{webhook}
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                     path: /webhooks/{webhook}/failures
                   - method: POST
@@ -1342,6 +1391,8 @@ paths:
                       - keep
                       - interval
                       - pinset
+                      - clear
+                      - replace-options
                       - name
                       - mode
                       - max-depth
@@ -1363,17 +1414,20 @@ paths:
                       - max-size
                       - shard
                       - erasure
+                      - prefer
                       - namespace
                     path: /follows/ipns/{follow}
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /follows
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /follows/ipns/{follow}
@@ -1389,11 +1443,13 @@ paths:
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                     path: /namespaces
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                     path: /namespaces/{name}
                   - method: POST
@@ -1434,6 +1490,7 @@ paths:
                       - month
                       - traffic
                       - consistent
+                      - local-read
                       - wait-index
                     path: /namespaces/{name}/usage
                   - method: GET
@@ -1444,6 +1501,7 @@ paths:
                       - month
                       - traffic
                       - consistent
+                      - local-read
                       - wait-index
                     path: /usage/namespaces
                   - method: POST
@@ -1458,6 +1516,7 @@ paths:
                     parameters:
                       - namespace
                       - consistent
+                      - local-read
                       - wait-index
                     path: /tokens
                   - method: DELETE
@@ -1472,6 +1531,7 @@ paths:
                       - after
                       - limit
                       - consistent
+                      - local-read
                       - wait-index
                     path: /audit
                   - method: POST
@@ -1509,6 +1569,7 @@ paths:
                       - max-size
                       - shard
                       - erasure
+                      - prefer
                       - namespace
                     path: /upload-urls
                   - method: POST
@@ -1554,6 +1615,7 @@ paths:
                       - max-size
                       - shard
                       - erasure
+                      - prefer
                       - namespace
                     path: /uploads
                   - method: HEAD
@@ -1614,6 +1676,7 @@ paths:
                       - since
                       - before
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /trash
@@ -1640,7 +1703,9 @@ paths:
                     parameters: []
                     path: /secret
                   - method: POST
-                    parameters: []
+                    parameters:
+                      - clear
+                      - replace-options
                     path: /backup/schedule
                   - method: DELETE
                     parameters: []
@@ -1673,6 +1738,16 @@ paths:
                     path: /sync/versions
                   - method: GET
                     parameters:
+                      - name
+                      - namespace
+                    path: /sync/options
+                  - method: POST
+                    parameters:
+                      - name
+                      - namespace
+                    path: /sync/options
+                  - method: GET
+                    parameters:
                       - cid
                       - size
                       - verify
@@ -1697,6 +1772,7 @@ paths:
                       - max-size
                       - shard
                       - erasure
+                      - prefer
                       - namespace
                     path: /sync/check
                   - method: POST
@@ -1727,6 +1803,7 @@ paths:
                       - max-size
                       - shard
                       - erasure
+                      - prefer
                       - namespace
                     path: /sync/versions
                   - method: POST
@@ -1752,6 +1829,7 @@ paths:
                       - max-size
                       - shard
                       - erasure
+                      - prefer
                       - namespace
                     path: /sync/versions/{cid}
                   - method: POST
@@ -1803,6 +1881,7 @@ paths:
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                     path: /denylist
                   - method: DELETE
@@ -1811,6 +1890,7 @@ paths:
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                     path: /claims/{cid}
                   - method: DELETE
@@ -1820,6 +1900,7 @@ paths:
                     parameters:
                       - address
                       - consistent
+                      - local-read
                       - wait-index
                     path: /deny-target
                   - method: POST
@@ -1831,6 +1912,7 @@ paths:
                     parameters:
                       - after
                       - consistent
+                      - local-read
                       - wait-index
                     path: /claims/{cid}/search
                   - method: POST
@@ -1850,12 +1932,14 @@ paths:
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /owned-names
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /owned-names/{label}
@@ -1910,6 +1994,7 @@ paths:
                       - created-after
                       - created-before
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /sorted-pins
@@ -1924,6 +2009,7 @@ paths:
                   - method: GET
                     parameters:
                       - consistent
+                      - local-read
                       - wait-index
                       - namespace
                     path: /download-links
@@ -1939,7 +2025,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Lists this peer's routes and the query parameters that each supports. Unknown parameters only get a warning, so check here before you rely on a new one.
+      summary: Lists this peer's routes and the query parameters that each supports. Peers of release 0.6 and earlier only warn of unknown parameters, so check here before you rely on a new one.
   /changes:
     get:
       description: 'Scope: `read`.'
@@ -1962,6 +2048,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -2086,6 +2173,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -2136,6 +2224,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -2708,6 +2797,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -2746,6 +2836,7 @@ paths:
       operationId: getDenylist
       parameters:
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -3120,6 +3211,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -3381,6 +3473,9 @@ paths:
           name: namespace
           schema:
             type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
+        - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
           content:
@@ -3424,6 +3519,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -3549,6 +3645,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -3618,12 +3715,12 @@ paths:
           required: true
           schema:
             type: string
-        - description: complete versions that stay pinned, from 1 (default) to 100
+        - description: 'complete versions that stay pinned, from 1 to 100; default: as before, at first 1'
           in: query
           name: keep
           schema:
             type: integer
-        - description: 'time between checks, at most `24h`; default: `5m`; below `1m` needs the scope `admin`'
+        - description: 'time between checks, at most `24h`; default: as before, at first `5m`; below `1m` needs the scope `admin`'
           in: query
           name: interval
           schema:
@@ -3631,6 +3728,16 @@ paths:
         - description: the name points to a published pinset; pin its entries, up to `max-size` in all
           in: query
           name: pinset
+          schema:
+            type: boolean
+        - description: stored options that return to their defaults, such as `replication,metadata`; `meta-KEY` is one metadata entry
+          in: query
+          name: clear
+          schema:
+            type: string
+        - description: return all stored options that the request does not set to their defaults
+          in: query
+          name: replace-options
           schema:
             type: boolean
         - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
@@ -3659,6 +3766,7 @@ paths:
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
         - $ref: '#/components/parameters/pin-erasure'
+        - $ref: '#/components/parameters/pin-prefer'
       responses:
         "200":
           content:
@@ -3741,7 +3849,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Follows an IPNS key or a DNSLink domain, or replaces the settings of its follow. The pin options apply to each version; `mode`, expiry, `protect`, `pin-update`, `shard`, `erasure` and `user-allocations` are refused. It succeeds even if the name does not resolve yet.
+      summary: Follows an IPNS key or a DNSLink domain, or changes the given settings of its follow. The pin options apply to each version; `mode`, expiry, `protect`, `pin-update`, `shard`, `erasure` and `user-allocations` are refused. It succeeds even if the name does not resolve yet.
   /follows/ipns/{follow}/check:
     post:
       description: 'Scope: `pin`.'
@@ -4025,6 +4133,7 @@ paths:
       operationId: getId
       parameters:
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -4516,13 +4625,14 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Points the IPNS name of a key of this peer's IPFS node to a CID, and creates the key if there is none. The peer renews the record. The key is not copied to other peers, and the content is not pinned. An owned name is used as by `GET`.
+      summary: Points the IPNS name of a key of this peer's IPFS node to a CID, and does not pin the content. An owned name is used as by `GET`. If there is no key, it creates an owned name, or, for a token without the scope `name`, a key that only this peer has.
   /namespaces:
     get:
       description: 'Scope: `read`.'
       operationId: getNamespaces
       parameters:
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -4619,6 +4729,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -5030,6 +5141,7 @@ paths:
         - $ref: '#/components/parameters/usage-month'
         - $ref: '#/components/parameters/usage-traffic'
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -5086,6 +5198,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -5205,6 +5318,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -5292,7 +5406,7 @@ paths:
           name: priority
           schema:
             type: string
-        - description: require `force` to unpin; pinning again keeps the protection unless `force` is set
+        - description: require `force` to unpin; `force` with `clear=protect` removes the protection
           in: query
           name: protect
           schema:
@@ -5478,6 +5592,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -5580,6 +5695,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -5854,7 +5970,7 @@ paths:
           name: path
           schema:
             type: string
-        - description: 'how long resolvers may cache the record; default: as before, at first `1m`'
+        - description: 'how long resolvers may cache the record, at most the lifetime; default: as before, at first `1m`'
           in: query
           name: ttl
           schema:
@@ -5864,7 +5980,7 @@ paths:
           name: lifetime
           schema:
             type: string
-        - description: 'pin the root CID of the target, which needs the scope `pin`; default: true'
+        - description: 'pin the root CID of the target, which needs the scope `pin`; default: as before, at first true'
           in: query
           name: pin
           schema:
@@ -5973,7 +6089,7 @@ paths:
           name: path
           schema:
             type: string
-        - description: 'how long resolvers may cache the record; default: as before, at first `1m`'
+        - description: 'how long resolvers may cache the record, at most the lifetime; default: as before, at first `1m`'
           in: query
           name: ttl
           schema:
@@ -5983,7 +6099,7 @@ paths:
           name: lifetime
           schema:
             type: string
-        - description: 'pin the root CID of the target, which needs the scope `pin`; default: true'
+        - description: 'pin the root CID of the target, which needs the scope `pin`; default: as before, at first true'
           in: query
           name: pin
           schema:
@@ -6152,6 +6268,7 @@ paths:
       operationId: getPeers
       parameters:
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -6674,6 +6791,7 @@ paths:
         - $ref: '#/components/parameters/pagination-limit'
         - $ref: '#/components/parameters/pagination-count'
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -6762,6 +6880,7 @@ paths:
         - $ref: '#/components/parameters/pagination-limit'
         - $ref: '#/components/parameters/pagination-count'
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -7020,6 +7139,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -7073,7 +7193,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Returns the status of a pin on its peers. A CID that is not in the pinset is `unpinned`.
+      summary: 'Returns the status of a pin on its peers. A CID that is not in the pinset is `unpinned`. While a pin has its minimum and its second copy is still being made, the complete holder has the status `pinning` and the member `"complete": true`, so that IPFS Cluster''s `--wait` waits for both copies.'
     post:
       description: 'Scope: `pin`.'
       operationId: postPinsCid
@@ -7083,7 +7203,17 @@ paths:
           required: true
           schema:
             type: string
-        - description: remove protection (unless `protect` is set) and allow a smaller depth, and fewer copies or an earlier expiry despite protection; needs the `unpin` scope too
+        - description: stored options that return to their defaults, such as `replication,metadata`; `meta-KEY` is one metadata entry
+          in: query
+          name: clear
+          schema:
+            type: string
+        - description: return all stored options that the request does not set to their defaults
+          in: query
+          name: replace-options
+          schema:
+            type: boolean
+        - description: allow a smaller depth and, despite protection, fewer copies, an earlier expiry or `clear=protect`; alone, remove the protection. It needs the `unpin` scope too
           in: query
           name: force
           schema:
@@ -7114,6 +7244,7 @@ paths:
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
         - $ref: '#/components/parameters/pin-erasure'
+        - $ref: '#/components/parameters/pin-prefer'
       responses:
         "200":
           content:
@@ -7184,7 +7315,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Pins a CID or updates its pin. Success means that a quorum has stored the pin; the blocks are fetched afterwards.
+      summary: Pins a CID, or changes the options of its pin that the request names. Success means that a quorum has stored the pin; the blocks are fetched afterwards.
   /pins/{cid}/convert:
     post:
       description: 'Scope: `pin`.'
@@ -7308,6 +7439,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -7511,7 +7643,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Retries a pin now.
+      summary: Retries a pin now. Holders that have pinned it hash their blocks, and show `checking` until they have finished.
   /pins/{cid}/sync:
     post:
       description: 'Scope: `pin`.'
@@ -7714,7 +7846,17 @@ paths:
           required: true
           schema:
             type: string
-        - description: remove protection (unless `protect` is set) and allow a smaller depth, and fewer copies or an earlier expiry despite protection; needs the `unpin` scope too
+        - description: stored options that return to their defaults, such as `replication,metadata`; `meta-KEY` is one metadata entry
+          in: query
+          name: clear
+          schema:
+            type: string
+        - description: return all stored options that the request does not set to their defaults
+          in: query
+          name: replace-options
+          schema:
+            type: boolean
+        - description: allow a smaller depth and, despite protection, fewer copies, an earlier expiry or `clear=protect`; alone, remove the protection. It needs the `unpin` scope too
           in: query
           name: force
           schema:
@@ -7745,6 +7887,7 @@ paths:
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
         - $ref: '#/components/parameters/pin-erasure'
+        - $ref: '#/components/parameters/pin-prefer'
       responses:
         "200":
           content:
@@ -8227,6 +8370,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -8320,7 +8464,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Publishes the namespace's pinset under an IPNS name and keeps it current. The CIDs, names, sizes and modes of its pins become public; their metadata does not. If it is published already, nothing changes.
+      summary: Publishes the namespace's pinset under an IPNS name and keeps it current. The CIDs, names, sizes and modes of its pins become public; their metadata does not. If it is published already, nothing changes. The parameter `namespace` is required, also for `default`.
   /publications/rekey:
     post:
       description: 'Scope: `admin`.'
@@ -9214,6 +9358,7 @@ paths:
         - $ref: '#/components/parameters/filter-created-after'
         - $ref: '#/components/parameters/filter-created-before'
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -9303,6 +9448,7 @@ paths:
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
         - $ref: '#/components/parameters/pin-erasure'
+        - $ref: '#/components/parameters/pin-prefer'
       responses:
         "200":
           content:
@@ -9402,6 +9548,128 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: A step of [`cluster-ctl sync`](../guides/sync.md). Lists the links of UnixFS blocks below a CID that the caller may download. Denied blocks are left out.
+  /sync/options:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getSyncOptions
+      parameters:
+        - description: name of the versions; required
+          in: query
+          name: name
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                keep: 3
+                pin:
+                  expire_at: "0001-01-01T00:00:00Z"
+                  metadata: null
+                  mode: recursive
+                  name: site
+                  origins: null
+                  pin_update: null
+                  replication_factor_max: 0
+                  replication_factor_min: 0
+                  shard_size: 0
+                  user_allocations: null
+                revision: 42
+              schema:
+                $ref: '#/components/schemas/SyncOptions'
+          description: success
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl sync`](../guides/sync.md). Returns the options that stay with a name. If none were saved, there is no `revision`, and they are those that its versions show.
+    post:
+      description: 'Scope: `add`.'
+      operationId: postSyncOptions
+      parameters:
+        - description: name of the versions; required
+          in: query
+          name: name
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: The options, as `GET /sync/options` returns them.
+        required: true
+      responses:
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl sync`](../guides/sync.md). Replaces the options of a name that has a version. It fails with `conflict` if they have changed since `revision`. Keeping fewer versions or copies needs the scope `unpin`.
   /sync/parts:
     delete:
       description: 'Scope: `add`.'
@@ -9594,6 +9862,7 @@ paths:
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
         - $ref: '#/components/parameters/pin-erasure'
+        - $ref: '#/components/parameters/pin-prefer'
       requestBody:
         content:
           application/octet-stream:
@@ -9697,6 +9966,7 @@ paths:
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
         - $ref: '#/components/parameters/pin-erasure'
+        - $ref: '#/components/parameters/pin-prefer'
       responses:
         "204":
           description: success, no content
@@ -9775,6 +10045,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -10003,6 +10274,7 @@ paths:
         - $ref: '#/components/parameters/trash-since'
         - $ref: '#/components/parameters/trash-before'
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -10251,6 +10523,7 @@ paths:
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
         - $ref: '#/components/parameters/pin-erasure'
+        - $ref: '#/components/parameters/pin-prefer'
       responses:
         "200":
           content:
@@ -10527,6 +10800,7 @@ paths:
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
         - $ref: '#/components/parameters/pin-erasure'
+        - $ref: '#/components/parameters/pin-prefer'
       responses:
         "201":
           description: success, no content
@@ -10699,6 +10973,9 @@ paths:
         - $ref: '#/components/parameters/filter-type'
         - $ref: '#/components/parameters/filter-created-after'
         - $ref: '#/components/parameters/filter-created-before'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
+        - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
           content:
@@ -10731,6 +11008,12 @@ paths:
               schema:
                 $ref: '#/components/schemas/Usage'
           description: success
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
         default:
           content:
             application/json:
@@ -10749,6 +11032,7 @@ paths:
         - $ref: '#/components/parameters/usage-month'
         - $ref: '#/components/parameters/usage-traffic'
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -10821,6 +11105,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -11017,6 +11302,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -11078,6 +11364,7 @@ paths:
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-local-read'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
         "200":
@@ -11299,9 +11586,15 @@ paths:
 components:
   parameters:
     consistency-consistent:
-      description: include every write that was acknowledged before this request, or fail; by default a peer without a leader answers from its own pinset
+      description: include every write that was acknowledged before this request, or fail; by default a peer without a leader still reports a single pin that it has
       in: query
       name: consistent
+      schema:
+        type: boolean
+    consistency-local-read:
+      description: answer from this peer's own pinset, which may lack recent writes; needs no leader
+      in: query
+      name: local-read
       schema:
         type: boolean
     consistency-wait-index:
@@ -11502,6 +11795,12 @@ components:
       name: pin-update
       schema:
         type: string
+    pin-prefer:
+      description: peers that have the content, to prefer as the first holders; the copies may move later
+      in: query
+      name: prefer
+      schema:
+        type: string
     pin-priority:
       description: '`low`, `normal` (default) or `high`; peers fetch queued pins with higher priority first'
       in: query
@@ -11509,7 +11808,7 @@ components:
       schema:
         type: string
     pin-protect:
-      description: require `force` to unpin; pinning again keeps the protection unless `force` is set
+      description: require `force` to unpin; `force` with `clear=protect` removes the protection
       in: query
       name: protect
       schema:
@@ -11558,7 +11857,7 @@ components:
       schema:
         type: string
     pin-user-allocations:
-      description: peers to prefer as holders
+      description: peers to hold the pin; spreading and rebalancing leave their copies alone
       in: query
       name: user-allocations
       schema:
@@ -11971,13 +12270,16 @@ components:
           $ref: '#/components/schemas/BackupRetention'
           description: without it nothing is pruned
         recipients:
-          description: public keys to which the secrets are encrypted; without any they are omitted
+          description: public keys to which the secrets are encrypted
           items:
             type: string
           type: array
         region:
           description: of the bucket
           type: string
+        skip_secrets:
+          description: omit the secrets; a cluster that has any needs this or a recipient
+          type: boolean
         target:
           description: an absolute path on the leader, or s3:https://HOST[:PORT]/BUCKET[/PREFIX]
           type: string
@@ -12195,6 +12497,11 @@ components:
           type:
             - string
             - "null"
+        prefer:
+          description: peers to prefer as the first holders; applies to one request
+          items:
+            type: string
+          type: array
         priority:
           type: string
         protect:
@@ -12226,7 +12533,7 @@ components:
           description: CID or path to unpin
           type: string
         user_allocations:
-          description: preferred holders; applies to one request and is not stored
+          description: the holders that the caller named; they stay while they are well
           items:
             type: string
           type:
@@ -13764,6 +14071,11 @@ components:
           type:
             - string
             - "null"
+        prefer:
+          description: peers to prefer as the first holders; applies to one request
+          items:
+            type: string
+          type: array
         priority:
           type: string
         protect:
@@ -13816,7 +14128,7 @@ components:
         type:
           type: string
         user_allocations:
-          description: preferred holders; applies to one request and is not stored
+          description: the holders that the caller named; they stay while they are well
           items:
             type: string
           type:
@@ -13871,6 +14183,9 @@ components:
           description: bytes stored so far
           minimum: 0
           type: integer
+        checking:
+          description: means that the peer is still hashing its copy or its shards, after a request to recover the pin or after a repair
+          type: boolean
         error:
           type: string
         error_code:
@@ -13959,6 +14274,11 @@ components:
           type:
             - string
             - "null"
+        prefer:
+          description: peers to prefer as the first holders; applies to one request
+          items:
+            type: string
+          type: array
         priority:
           type: string
         protect:
@@ -13987,7 +14307,7 @@ components:
             type: string
           type: array
         user_allocations:
-          description: preferred holders; applies to one request and is not stored
+          description: the holders that the caller named; they stay while they are well
           items:
             type: string
           type:
@@ -15000,6 +15320,11 @@ components:
           type:
             - string
             - "null"
+        prefer:
+          description: peers to prefer as the first holders; applies to one request
+          items:
+            type: string
+          type: array
         priority:
           type: string
         protect:
@@ -15052,7 +15377,7 @@ components:
         type:
           type: string
         user_allocations:
-          description: preferred holders; applies to one request and is not stored
+          description: the holders that the caller named; they stay while they are well
           items:
             type: string
           type:
@@ -15133,11 +15458,55 @@ components:
           description: those that the caller may use
           type: string
         warning:
-          description: names the requested options that the given version would not get, or without a version, those of the newest one that the request does not repeat
+          description: names the requested options that the given version would not get
           type: string
       required:
         - scopes
         - same_options
+      type: object
+    SyncOptions:
+      properties:
+        format:
+          additionalProperties:
+            type: string
+          description: has the options that affect CIDs, such as chunker, by the names of their flags
+          type: object
+        hidden:
+          type: boolean
+        ignore:
+          items:
+            $ref: '#/components/schemas/SyncRules'
+          type: array
+        keep:
+          description: versions that stay pinned; 0 means all
+          type: integer
+        pin:
+          $ref: '#/components/schemas/PinOptions'
+          description: has the pin options of each version, with the Name and without an expiry
+        revision:
+          description: 0 if none were saved. The options are then those that the versions show, or the defaults
+          minimum: 0
+          type: integer
+      required:
+        - keep
+        - pin
+      type: object
+    SyncRules:
+      properties:
+        file:
+          description: relative to the synced directory
+          type: string
+        seen:
+          description: has the paths of the synced directory from the directories in which the rules applied
+          items:
+            type: string
+          type: array
+        text:
+          description: in any encoding, as the names of files are
+          format: byte
+          type: string
+      required:
+        - text
       type: object
     SyncVersion:
       properties:
