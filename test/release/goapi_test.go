@@ -81,11 +81,13 @@ func declarations(t *testing.T, p *packages.Package) *types.Package {
 func TestGoAPI(t *testing.T) {
 	before, now := stablePackages(t, releaseSource(t)), stablePackages(t, root)
 	for path, old := range before {
+		var breaks []string
 		for _, change := range apidiff.Changes(old, now[path]).Changes {
 			if !change.Compatible {
-				t.Errorf("%s: %s", path, change.Message)
+				breaks = append(breaks, change.Message)
 			}
 		}
+		requireIntended(t, path, breaks)
 		requireAll(t, "JSON fields of "+path, jsonFields(old), jsonFields(now[path]))
 	}
 }

@@ -21,16 +21,34 @@ const root = "../.."
 
 func releaseSource(t *testing.T) string { return filepath.Join(fixture.Release(t), "src") }
 
-// requireAll fails for each name of a release that is missing now.
+// requireAll fails for each name of a release that is missing now, unless that is intended.
 func requireAll(t *testing.T, what string, before, now []string) {
 	t.Helper()
 	present := map[string]bool{}
 	for _, name := range now {
 		present[strings.TrimSpace(name)] = true
 	}
+	var breaks []string
 	for _, name := range before {
-		if !present[strings.TrimSpace(name)] {
-			t.Errorf("%s: %q is gone", what, name)
+		if name = strings.TrimSpace(name); !present[name] {
+			breaks = append(breaks, name)
+		}
+	}
+	requireIntended(t, what, breaks)
+}
+
+// requireIntended compares the breaks of one kind with those in testdata/breaks.txt.
+func requireIntended(t *testing.T, what string, breaks []string) {
+	t.Helper()
+	intended := matches(t, "testdata/breaks.txt", "(?m)^"+regexp.QuoteMeta(what)+": (.+)$")
+	for _, name := range breaks {
+		if !slices.Contains(intended, name) {
+			t.Errorf("this is gone or changed, and is not in testdata/breaks.txt:\n%s: %s", what, name)
+		}
+	}
+	for _, name := range intended {
+		if !slices.Contains(breaks, name) {
+			t.Errorf("this is as in the release; remove it from testdata/breaks.txt:\n%s: %s", what, name)
 		}
 	}
 }
