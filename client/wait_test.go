@@ -130,7 +130,7 @@ func TestAddresses(t *testing.T) {
 				t.Errorf("credentials %q %q", user, password)
 			}
 			return nil, errors.New("enough")
-		})}, User: "u", Password: "p"}
+		})}, User: "u", Password: "p", ForceHTTP: true}
 		if addr != "" {
 			config.Addrs = []string{addr}
 		}
