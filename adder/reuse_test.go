@@ -106,7 +106,7 @@ func (w *reusing) run(content []byte, params api.AddParams) (root api.AddedOutpu
 	a = a.WithCluster(w)
 	a.config.BatchBytes = 8 << 10
 	a.deps.Reuse = &reuse.Peers{Up: func() []peer.ID { return all }, At: func(id peer.ID) reuse.Peer {
-		return askedPeer{reuse.Server{Node: disk{w.world, id}}, w, id}
+		return askedPeer{reuse.Server{Node: disk{w.world, id}, Pinned: func(cid.Cid) bool { return false }}, w, id}
 	}}
 	a.deps.Open = func(ctx context.Context, id peer.ID) (Destination, error) {
 		d, err := w.openDestination(ctx, id)
