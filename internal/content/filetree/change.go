@@ -66,7 +66,10 @@ func watchRead(file *os.File, read func(*File) error) (_ recentFile, _ error) {
 	if err != nil {
 		return recentFile{}, ReadError(err)
 	}
-	old, source := inodeOf(file, before), &File{file: file}
+	old, source := inodeOf(file, before), &File{file: file, size: -1}
+	if before.Mode().IsRegular() {
+		source.size = before.Size()
+	}
 	if err := read(source); err != nil || !before.Mode().IsRegular() {
 		return recentFile{info: before}, err
 	}

@@ -84,3 +84,18 @@ func TestSlowWriters(t *testing.T) {
 		})
 	}
 }
+
+func TestFileThatGrowsAsFastAsItIsRead(t *testing.T) {
+	t.Chdir(t.TempDir())
+	text := "x"
+	check(t, write("f", text, time.Now()))
+	got, err := receive(t.Context(), Form{Progress: func(int64) {
+		if len(text) < 1000 {
+			text += "x"
+			_ = write("f", text, time.Now())
+		}
+	}})
+	if err != nil || got == "" || len(got) > 100 {
+		t.Errorf("got %d bytes, %v", len(got), err)
+	}
+}

@@ -222,7 +222,7 @@ func TestURLWithBadOptionsIsNotCreated(t *testing.T) {
 	for _, query := range []string{"expiry=8d", "expiry=-1s", "max-size=much", "max_size=1", "layout=none", "chunker=none"} {
 		p.do("POST", "/upload-urls?"+query, nil).want(t, 400, api.CodeInvalid)
 	}
-	p.do("POST", "/upload-urls?meta-x="+strings.Repeat("x", maxQueryBytes), nil).want(t, 413, api.CodeTooLarge)
+	p.do("POST", "/upload-urls?meta-x="+strings.Repeat("%25", maxQueryBytes/2), nil).want(t, 413, api.CodeTooLarge)
 	if len(w.tokens) != len(newWorld().tokens) {
 		t.Errorf("tokens: %+v", w.tokens)
 	}
