@@ -7,12 +7,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// precious returns options that no default has. Customers cannot set tags.
+// precious returns options that no default has. Customers cannot set tags, or give a direct pin three copies.
 func precious(namespace string) api.PinOptions {
-	o := api.PinOptions{ReplicationFactorMin: 3, ReplicationFactorMax: 3, Name: "precious", Mode: api.ModeDirect, Protect: true,
+	o := api.PinOptions{ReplicationFactorMin: 3, ReplicationFactorMax: 3, Name: "precious", Mode: api.ModeRecursive, Protect: true,
 		Metadata: map[string]string{"owner": "ann", "year": "2026"}, Priority: api.PriorityHigh, MaxSize: 1 << 20}
 	if namespace == defaultNS {
-		o.Avoid, o.SpreadBy = []string{"zone=attic"}, []string{"rack"}
+		o.Mode, o.Avoid, o.SpreadBy = api.ModeDirect, []string{"zone=attic"}, []string{"rack"}
 	}
 	return o
 }
@@ -86,6 +86,17 @@ func TestClearIsRefusedWithoutTheRightOrAnOption(t *testing.T) {
 		}
 		if got := w.claim(ns, 1).Options; !got.Same(precious(ns)) {
 			t.Errorf("the pin has %+v", got)
+		}
+	})
+}
+
+func TestCustomerGetsNoDirectPinWithMoreCopiesInTwoSteps(t *testing.T) {
+	direct := api.PinOptions{Mode: api.ModeDirect}
+	tenants(t, 3, func(c *Config) { c.DefaultMin, c.DefaultMax = 2, 2 }, func(t *testing.T, w *tenantWorld) {
+		for i, steps := range [][2]api.PinOptions{{direct, factors(3, 3)}, {factors(3, 3), direct}} {
+			w.pin("a", i, steps[0])
+			_, err := w.cluster.Pin(w.as("a"), api.PinRequest{Cid: testCid(i), Options: steps[1], Force: true})
+			wantCode(t, "the second step", err, api.CodeForbidden)
 		}
 	})
 }

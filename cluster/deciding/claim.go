@@ -49,7 +49,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 		return state.ClaimCommand{}, changedError(req.Cid)
 	}
 	options, open, have, err := c.resolveOptions(req, own, now)
-	if err = cmp.Or(err, checkRecordName(old, &options)); err != nil {
+	if err = cmp.Or(err, checkRecordName(old, &options), c.admitAmended(&req, &old.Options, &options)); err != nil {
 		return state.ClaimCommand{}, err
 	}
 	claims.CapReplication(&options, namespace.Quota)

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -49,6 +50,15 @@ func (c *Decider) admitOptions(by api.Caller, options api.PinOptions, explicit b
 		return namespace, cmp.Or(c.checkSharedOptions(options), sharding.CheckSize(by, options))
 	}
 	return namespace, nil
+}
+
+// admitAmended is checkSharedOptions for a direct pin whose mode and replication come from different requests.
+func (c *Decider) admitAmended(req *api.PinRequest, old, next *api.PinOptions) error {
+	if next.Mode != api.ModeDirect || old.Mode == "" || req.Revision != 0 || req.By.In() == api.DefaultNamespace || req.By.May(api.ScopeAdmin) ||
+		old.Mode == next.Mode && !reduction.FewerCopies(old, next) {
+		return nil
+	}
+	return c.checkSharedOptions(api.PinOptions{Mode: next.Mode, ReplicationFactorMin: next.ReplicationFactorMin, ReplicationFactorMax: next.ReplicationFactorMax})
 }
 
 // checkSharedOptions rejects the options with which a tenant could move or multiply the replicas of
