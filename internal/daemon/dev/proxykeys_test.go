@@ -246,12 +246,12 @@ func testPinsetKey(t *testing.T, customer tenant) {
 	ctx, admin := t.Context(), adminIn(t, customer.peer, customer.token.Namespace)
 	await := func(want api.Publication) {
 		eventually(t, "the name points to the index", func() bool {
-			p := must(admin.In(api.DefaultNamespace).PublishPinset(ctx))(t)
+			p := must(admin.PublishPinset(ctx))(t)
 			name, _ := admin.OwnedName(ctx, want.Name)
 			return p.RandomKey && name.Manager != "" && string(name.Path) == "/ipfs/"+p.Root.String()
 		})
 	}
-	first := must(admin.In(api.DefaultNamespace).PublishPinset(ctx))(t)
+	first := must(admin.PublishPinset(ctx))(t)
 	await(first)
 	customer.kuboMatch("key/ls", `^200 {"Keys":\[\]}`)
 	key := must(admin.ExportOwnedName(ctx, first.Name))(t)

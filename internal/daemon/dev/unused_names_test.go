@@ -13,7 +13,7 @@ import (
 func TestUnusedNamesGoWithTheirNamespace(t *testing.T) {
 	p, ctx := startPeers(t, 1, freeShift(t, 1))[0], t.Context()
 	c, admin, id := newTenant(t, p, "a", api.NamespaceChange{}), adminIn(t, p, "a"), rawCid(t, multihash.IDENTITY, 1)
-	kept := must(admin.In(api.DefaultNamespace).PublishPinset(ctx))(t).Name
+	kept := must(admin.PublishPinset(ctx))(t).Name
 	refused := func(what string) {
 		wantCode(t, "remove a namespace with "+what, c.admin().RemoveNamespace(ctx, "a", false), api.CodeConflict)
 		must(admin.OwnedName(ctx, kept))(t)
