@@ -14,19 +14,19 @@ import (
 
 func TestOptionsThatAnotherOverrides(t *testing.T) {
 	for target, want := range map[string]string{
-		"pin/add?replication=3&replication-min=1":          `with replication ("replication-min")`,
-		"pin/add?expire-in=1h&expire-at=2100-01-01":        `with expire-at ("expire-in")`,
-		"pin/add?recursive=false&max-depth=2":              `"max-depth"`,
-		"pin/add?type=direct&max-depth=2":                  `"max-depth"`,
+		"pin/add?replication=3&replication-min=1":          refused + `with replication ("replication-min")`,
+		"pin/add?expire-in=1h&expire-at=2100-01-01":        refused + `with expire-at ("expire-in")`,
+		"pin/add?recursive=false&max-depth=2":              refused + `"max-depth"`,
+		"pin/add?type=direct&max-depth=2":                  refused + `"max-depth"`,
 		"pin/add?recursive=true&max-depth=2":               "",
-		"pin/add?type=indirect":                            `"type"`,
-		"pin/add?type=recursive&r=false":                   `"type"`,
+		"pin/add?type=indirect":                            refused + `"type"`,
+		"pin/add?type=recursive&r=false":                   refused + `"type"`,
 		"pin/add?type=recursive":                           "",
 		"add?shard-size=1MiB":                              `"shard-size"`,
 		"add?shard-size=1MiB&shard":                        "",
 		"add?name=a&pin-name=b":                            `with pin-name ("name")`,
-		"add?layout=trickle&t=false":                       `"layout"`,
-		"add?layout=trickel":                               `"layout"`,
+		"add?layout=trickle&t=false":                       refused + `"layout"`,
+		"add?layout=trickel":                               refused + `"layout"`,
 		"add?layout=trickle&trickle":                       "",
 		"add?inline-limit=64":                              `without inline ("inline-limit")`,
 		"add?inline-limit=32":                              "",
@@ -41,7 +41,8 @@ func TestOptionsThatAnotherOverrides(t *testing.T) {
 		}
 		w := httptest.NewRecorder()
 		s.server.Config.Handler.ServeHTTP(w, requestWith(target, body))
-		if got := warningsOf(w); w.Code != http.StatusOK || !strings.Contains(got, want) || want == "" && got != "" {
+		want, fails := strings.CutPrefix(want, refused)
+		if got := warningsOf(w); (w.Code != http.StatusOK) != fails || !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%s: %d %s, the warnings %q, want %q", target, w.Code, w.Body, got, want)
 		}
 	}

@@ -3,6 +3,7 @@ package restapi
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -31,12 +32,8 @@ const mediaNDJSON = "application/x-ndjson"
 func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	req := read(q, ops.BulkParams, ops.BulkRequest{})
 	first, dry := max(req.FirstLine, 1), req.DryRun
-	if q.err != nil {
-		s.fail(w, r, q.err)
-		return
-	}
 	id, err := checkBulkHeaders(r)
-	if err == nil && dry && !s.catchUp(r.Context()) {
+	if err = cmp.Or(q.err, err); err == nil && dry && !s.catchUp(r.Context()) {
 		err = errBehind
 	}
 	if err != nil {

@@ -45,7 +45,7 @@ var varying = regexp.MustCompile(`"(timestamp|request_id)":"[^"]*"`)
 // everything returns the responses to all reads of the REST API that concern id.
 func (c tenant) everything(id api.Cid) string {
 	var all strings.Builder
-	for _, path := range []string{"/allocations", "/allocations?sizes=true", "/allocations/CID", "/pins", "/pins/CID", "/pins?cids=CID",
+	for _, path := range []string{"/allocations", "/allocations?size=true", "/allocations/CID", "/pins", "/pins/CID", "/pins?cids=CID",
 		"/pins?filter=pinned", "/pins/CID/explain", "/usage", "/namespaces", "/audit"} {
 		status, text := c.call(c.peer.REST, "GET", strings.ReplaceAll(path, "CID", id.String()), "")
 		if status != http.StatusOK {

@@ -166,7 +166,7 @@ func testTrashRoundTrip(t *testing.T, c tenant) {
 // wantHidden expects that no read shows id as a pin.
 func (c tenant) wantHidden(id api.Cid, query string) {
 	c.t.Helper()
-	for _, path := range []string{"/allocations?", "/allocations?sizes=true&", "/pins?", "/pins?filter=pinned&", "/sorted-pins?", "/pinlist?"} {
+	for _, path := range []string{"/allocations?", "/allocations?size=true&", "/pins?", "/pins?filter=pinned&", "/sorted-pins?", "/pinlist?"} {
 		if _, text := c.call(c.peer.REST, "GET", path+query, ""); strings.Contains(text, id.String()) {
 			c.t.Errorf("GET %s%s shows the trash: %s", path, query, text)
 		}

@@ -1,6 +1,7 @@
 package clitest
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -72,7 +73,7 @@ func (p *program) check(words []string, want string) {
 	cliutil.Walk(app.Commands, func(c *cli.Command) { c.Action = func(*cli.Context) error { return nil } })
 	got, args := "", append([]string{app.Name}, words...)
 	cliutil.Ignored{Warn: func(text string) { got += text }}.Watch(app, args)
-	if err := app.RunContext(p.t.Context(), cliutil.ReorderArgs(app, args)); err != nil && strings.Contains(err.Error(), "several times") {
+	if err := app.RunContext(p.t.Context(), cliutil.ReorderArgs(app, args)); errors.Is(err, cliutil.ErrRepeated) {
 		got += err.Error()
 	} else if err != nil {
 		p.t.Errorf("%s: %v", words, err)

@@ -2,6 +2,7 @@ package cliutil
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -11,6 +12,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
+
+// ErrRepeated is wrapped in the error for a flag that would lose a value.
+var ErrRepeated = errors.New("several times")
 
 // Ignored reports the parts of a command line that have no effect.
 type Ignored struct {
@@ -56,12 +60,12 @@ func (i Ignored) checkRepeats(flags []cli.Flag, words []string, global bool) err
 		case !slices.ContainsFunc(values, func(value string) bool { return value != values[0] }) || i.UsesAll != nil && i.UsesAll(name):
 		case ok && list.IsSliceFlag():
 			if keys := conflictingKeys(values); len(keys) > 0 && strings.Contains(list.GetUsage(), "`KEY=VALUE`") {
-				return fmt.Errorf("--%s sets %.100q several times, and a key has only one value; give it once", name, keys[0])
+				return fmt.Errorf("--%s sets %.100q %w, and a key has only one value; give it once", name, keys[0], ErrRepeated)
 			}
 		case isSwitch || global && name != "namespace":
 			i.Warn(fmt.Sprintf("--%s is given several times, and only its last value is used; give it once", name))
 		default:
-			return fmt.Errorf("--%s is given several times, but takes one value; give it once", name)
+			return fmt.Errorf("--%s is given %w, but takes one value; give it once", name, ErrRepeated)
 		}
 	}
 	return nil
