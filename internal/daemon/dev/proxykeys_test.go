@@ -211,7 +211,7 @@ func testKeyAdoption(t *testing.T, node, admin tenant, root api.Cid) {
 	}
 	node.kuboMatch("name/resolve?nocache=true&arg="+id, root.String()+`"`)
 
-	name = must(admin.PublishOwnedName(ctx, api.NamePublish{Label: "site", NameTarget: api.NameTarget{Path: api.Path("/ipfs/" + root.String())}}))(t)
+	name = must(admin.PublishOwnedName(ctx, api.NamePublish{Label: "site", NameTarget: api.NameTarget{Path: api.Path("/ipfs/" + root.String()), Pin: true}}))(t)
 	must(admin.PublishName(ctx, "site", api.NameUpdate{Cid: root, Previous: name.Path}))(t)
 	if name = must(admin.OwnedName(ctx, "site"))(t); !name.Pinned {
 		t.Errorf("POST /names/site ended the pinning of %+v", name)

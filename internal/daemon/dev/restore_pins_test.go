@@ -21,7 +21,7 @@ import (
 
 func snapshotOf(t *testing.T, admin tenant) *backedUp {
 	b := &backedUp{dir: t.TempDir()}
-	b.snapshot = must(b.open(t).Backup(t.Context(), admin.Client, archive.BackupOptions{}))(t)
+	b.snapshot = must(b.open(t).Backup(t.Context(), admin.Client, archive.BackupOptions{SkipSecrets: true}))(t)
 	return b
 }
 
