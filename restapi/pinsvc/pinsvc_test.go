@@ -35,6 +35,7 @@ import (
 var (
 	peerA = must(api.DecodePeer("12D3KooWGRUVh7vKjCTiUzvEgYd9Z6DNxqVSqaGeFrMJyC8Mpnn5"))
 	peerB = must(api.DecodePeer("12D3KooWHVXoJnv2ifmr9K6LWwJPXxkfvzZRHzjiTZMvybeTnwPy"))
+	peerC = must(api.DecodePeer("12D3KooWGHTKzeT4KaLGLrbKKyT8zKrBPXAUBRzCAN6ZMDMo4M6M"))
 	then  = time.Date(2026, 11, 20, 23, 35, 21, 0, time.UTC)
 )
 
@@ -155,7 +156,7 @@ func (f *fakeCluster) Status(_ context.Context, c api.Cid, _ bool) (api.GlobalPi
 		statuses = []api.TrackerStatus{api.StatusPinned, api.StatusPinned}
 	}
 	for i, status := range statuses {
-		id := []peer.ID{peerA, peerB}[i]
+		id := []peer.ID{peerA, peerB, peerC}[i]
 		short := api.PinInfoShort{Status: status, IPFS: id, IPFSAddresses: []multiaddr.Multiaddr{multiaddr.StringCast(fmt.Sprintf("/ip4/203.0.113.%d/tcp/4001", i))}}
 		if status == api.StatusPinError {
 			short.Error = "no blocks"
@@ -234,6 +235,7 @@ func TestRequestLifecycle(t *testing.T) {
 		!slices.Equal(got.Delegates, []string{"/ip4/203.0.113.0/tcp/4001/p2p/" + peerA.String(), "/ip4/203.0.113.1/tcp/4001/p2p/" + peerB.String()}) {
 		t.Errorf("create: %d %s", w.Code, w.Body)
 	}
+	f.pins[c] = func() api.Pin { p := f.pins[c]; p.ReplicationFactorMin = 1; return p }()
 	f.statuses[c] = []api.TrackerStatus{api.StatusPinned, api.StatusPinned}
 	if w = do(t, f, "GET", "/pins/"+c.String(), "", &got); w.Code != 200 || got.Status != "pinned" {
 		t.Errorf("get: %d %s", w.Code, w.Body)

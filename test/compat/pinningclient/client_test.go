@@ -99,6 +99,9 @@ func TestKubosClient(t *testing.T) {
 	if err != nil || replaced.GetPin().GetCid() != to {
 		t.Fatalf("%v, %v", replaced, err)
 	}
+	if _, err := all[0].Client().WaitFor(t.Context(), api.NewCid(to), api.StatusPinned, 0, 10*time.Millisecond); err != nil {
+		t.Fatal(err)
+	}
 	for name, want := range map[string]int{"a name": 0, "another": 1} {
 		list, count, err := first.LsBatchSync(t.Context(), pinning.PinOpts.FilterName(name), pinning.PinOpts.FilterStatus(pinning.StatusPinned))
 		if err != nil || len(list) != want || count != want {
