@@ -19,7 +19,7 @@ type Importer struct {
 	Cluster *cluster.Cluster
 	Pinset  *state.Pinset
 	Kinds   records.Restorers
-	// Restrictions returns those that every member has.
+	// Restrictions returns those that every member has. If it is nil, the input of a closed cluster is refused.
 	Restrictions func() api.Restrictions
 }
 
@@ -41,7 +41,10 @@ func (i Importer) Tenants(ctx context.Context) (out importer.TenantsResult, err 
 			out.Draining++
 		}
 	}
-	out.CommandVersion, out.Restrictions = i.Pinset.Version(), new(i.Restrictions())
+	if i.Restrictions != nil {
+		out.Restrictions = new(i.Restrictions())
+	}
+	out.CommandVersion = i.Pinset.Version()
 	out.Supported = out.CommandVersion >= api.NamespacesSince
 	return withContents(ctx, out, i.Pinset, i.Cluster.Now())
 }
