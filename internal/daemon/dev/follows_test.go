@@ -65,7 +65,7 @@ func TestFollowsOfNamespaces(t *testing.T) {
 	spec.Options.MaxSize = 100 // the namespace a has already fetched more
 	must(b.AddFollow(ctx, spec))(t)
 	eventually(t, "the size is refused", func() bool { return strings.Contains(must(b.Follow(ctx, spec.Name))(t).LastError, "max-size") })
-	spec.Options.MaxSize = 0
+	spec.Options.MaxSize, spec.Reset.Clear = 0, []string{"max-size"}
 	must(b.AddFollow(ctx, spec))(t)
 	b.awaitFollow(spec.Name, api.FollowCurrent, 1)
 	if err := b.RemoveFollow(ctx, spec.Name, true); err != nil || !b.hasPin(large) {
