@@ -95,10 +95,9 @@ func TestHoldVersion(t *testing.T) {
 	for _, program := range []string{"", old, ""} {
 		p.restartWith(program)
 		p.mustOwnCtl("pin add --allocations " + p.id.String() + " bafkqaaa")
-		for end := time.Now().Add(2 * time.Second); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
-			if id, err := p.rest.ID(t.Context()); err != nil || id.ClusterVersion != versionOfRelease {
-				t.Fatalf("the held cluster has version %d; %v", id.ClusterVersion, err)
-			}
+		c.waitHealthy()
+		if id, err := p.rest.ID(t.Context()); err != nil || id.ClusterVersion != versionOfRelease {
+			t.Fatalf("the held cluster has version %d; %v", id.ClusterVersion, err)
 		}
 	}
 	delete(p.env, "CLUSTER_CLUSTER_HOLD_VERSION")
