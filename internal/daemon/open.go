@@ -229,7 +229,7 @@ func (d *Daemon) openBackups() (err error) {
 		return nil
 	}
 	schedule := backup.KeeperConfig{Dir: c.BackupFolder, DataDir: d.opts.Dir, Interval: c.BackupInterval, Keep: c.BackupKeep, CatchUp: d.barrier,
-		Closed: d.ClosedBy}
+		Closed: d.ClosureToSave}
 	d.backups, err = backup.NewKeeper(schedule, d.state, d.seams.FS, d.loggerFor("backup"))
 	if err == nil {
 		d.backups.Wall = d.now

@@ -2,14 +2,12 @@ package daemon
 
 import (
 	"context"
-	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/naming"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/receiver"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
-	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
@@ -22,17 +20,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Restrictions implements admin.Peer.
-func (d *Daemon) Restrictions() api.Restrictions {
-	_, sharedUsers := d.settings.Combined().FromCluster(settings.UsersKey)
-	return d.access().Weakest(sharedUsers)
-}
+// Closure implements admin.Peer.
+func (d *Daemon) Closure() managed.Closure { return d.access().Closure(d.sharesUsers()) }
 
-// ClosedBy implements admin.Peer.
-func (d *Daemon) ClosedBy() []string {
-	required, _ := d.requiresUsers()
-	own := managed.ClosedBy(join.RestrictionsOf(d.opts.Config, required))
-	return slices.Compact(slices.Sorted(slices.Values(append(d.access().Closed(), own...))))
+// ClosureToSave implements admin.Peer.
+func (d *Daemon) ClosureToSave() managed.Closure { return d.access().ClosureToSave(d.sharesUsers()) }
+
+func (d *Daemon) sharesUsers() bool {
+	_, shared := d.settings.Combined().FromCluster(settings.UsersKey)
+	return shared
 }
 
 // restoreOperations returns the operations that restore a content backup. The adder and the owned names must be open.
@@ -42,7 +38,7 @@ func (d *Daemon) restoreOperations() []operation.Binding {
 	r := receiver.Receiver{
 		Cluster: d.cluster, Pinset: d.state, Adder: d.adder, Denies: denyrules.NewChecker(d.state).Denies,
 		Importer: admin.Importer{Cluster: d.cluster, Pinset: d.state, Kinds: append(records.Restorers{follows}, RecordKinds()...),
-			Restrictions: d.Restrictions},
+			Closure: d.Closure},
 		Peers: d.reusePeers(), LocalBlock: d.node.LocalBlock,
 		NewSession: func() contract.Reading { return d.blockSources().NewSession() },
 		Place: func(ctx context.Context, placement ops.RestorePlacement) (api.Placement, error) {

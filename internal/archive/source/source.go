@@ -43,7 +43,7 @@ type Source struct {
 	Gather func(ctx context.Context, wanted []cid.Cid, pins []api.Cid, deliver func(blocks.Block) bool) (certain bool)
 	Wall   func() time.Time
 	// Closed returns the settings that close access to the cluster.
-	Closed func() []string
+	Closed func() managed.Closure
 }
 
 // catchUpTimeout is how long an export waits for a leader. A cluster without one needs a backup all the more.
@@ -67,9 +67,11 @@ func (s Source) export(ctx context.Context, to io.Writer, begin func(api.BackupI
 		}
 		return lines.WriteRecord(record)
 	})
-	for _, key := range s.Closed() {
-		if err == nil { // unlike backup.Writer.Closed, these also describe a snapshot that has only secrets
-			err = lines.WriteRecord(backup.Record{Stored: &state.Record{RecordKey: state.RecordKey{Kind: managed.ClosedAccessKind, Name: key}, Value: "{}"}})
+	closure := s.Closed()
+	for _, key := range slices.Sorted(maps.Keys(closure)) {
+		value, _ := json.Marshal(managed.ClosedAccess{Peers: closure[key]}) // it has only a string
+		if err == nil {                                                     // unlike backup.Writer.Closed, these also describe a snapshot that has only secrets
+			err = lines.WriteRecord(backup.Record{Stored: &state.Record{RecordKey: state.RecordKey{Kind: managed.ClosedAccessKind, Name: key}, Value: string(value)}})
 		}
 	}
 	for _, finish := range []func() error{lines.End, packed.Close, buffered.Flush} {

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 	"iter"
-	"slices"
+	"maps"
 	"testing"
 	"time"
 
@@ -29,12 +29,14 @@ func (emptyPinset) Records(_, _ string) iter.Seq2[state.Record, error] {
 
 func TestClosedAccessIsSavedWithAnEmptyPinset(t *testing.T) {
 	s := Source{Pinset: emptyPinset{}, Wall: time.Now, CatchUp: func(context.Context) error { return nil },
-		Closed: func() []string { return []string{managed.ClosedByUsers} }}
+		Closed: func() managed.Closure {
+			return managed.Closure{managed.ClosedByUsers: managed.AllPeers, managed.ClosedByPrivacy: managed.SomePeers}
+		}}
 	var packed bytes.Buffer
 	if err := s.export(t.Context(), &packed, func(api.BackupInfo) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := backup.Read(&packed, backup.Rules{}, nil); err != nil || !slices.Equal(got.Closed, s.Closed()) {
+	if got, err := backup.Read(&packed, backup.Rules{}, nil); err != nil || !maps.Equal(got.Closed, s.Closed()) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }

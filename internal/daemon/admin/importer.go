@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -19,8 +20,8 @@ type Importer struct {
 	Cluster *cluster.Cluster
 	Pinset  *state.Pinset
 	Kinds   records.Restorers
-	// Restrictions returns those that every member has. If it is nil, the input of a closed cluster is refused.
-	Restrictions func() api.Restrictions
+	// Closure returns that of the cluster. If it is nil, the input of a closed cluster is refused.
+	Closure func() managed.Closure
 }
 
 // Tenants returns the namespaces and API tokens. It fails without a leader, because a stale answer could
@@ -41,8 +42,8 @@ func (i Importer) Tenants(ctx context.Context) (out importer.TenantsResult, err 
 			out.Draining++
 		}
 	}
-	if i.Restrictions != nil {
-		out.Restrictions = new(i.Restrictions())
+	if i.Closure != nil {
+		out.Closure = i.Closure()
 	}
 	out.CommandVersion = i.Pinset.Version()
 	out.Supported = out.CommandVersion >= api.NamespacesSince

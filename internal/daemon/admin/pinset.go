@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -18,7 +19,7 @@ type Pinset interface {
 	importer.Pinset
 	Running() bool
 	// Closed returns the settings that close access to the cluster; see backup.Writer.
-	Closed(ctx context.Context) ([]string, error)
+	Closed(ctx context.Context) (managed.Closure, error)
 	// Hash returns a hash that is comparable between peers at the same index.
 	Hash(ctx context.Context) (HashResult, error)
 	// Check verifies the pinset's indexes and counters against its pins and, on a stopped peer,

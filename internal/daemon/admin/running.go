@@ -76,11 +76,11 @@ func LocalRead(of Pinset) Pinset {
 	return of
 }
 
-func (p runningPinset) Closed(ctx context.Context) (keys []string, err error) {
-	if err = p.get(ctx, "/pinset/closed", &keys); api.CodeOf(err) == api.CodeUnsupported { // the peer runs release 0.6
-		return managed.ClosedBy(p.restrictions), nil
+func (p runningPinset) Closed(ctx context.Context) (closure managed.Closure, err error) {
+	if err = p.get(ctx, "/pinset/closed", &closure); api.CodeOf(err) == api.CodeUnsupported { // the peer runs release 0.6
+		return managed.ClosureOf(p.restrictions), nil
 	}
-	return keys, err
+	return closure, err
 }
 
 func (p runningPinset) Dump(ctx context.Context, namespace string, begin func(uint64) error, each func(backup.Record) error) ([]string, error) {

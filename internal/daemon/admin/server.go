@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
 	"github.com/holdfast-ipfs/holdfast/restapi"
@@ -31,9 +32,9 @@ type Peer interface {
 	CreateToken(ctx context.Context, ttl time.Duration) (join.IssuedToken, error)
 	Settings() Settings
 	RecordKinds() records.Restorers
-	// Restrictions are those that every member has, and ClosedBy the settings by which any of them closes access.
-	Restrictions() api.Restrictions
-	ClosedBy() []string
+	// Closure and ClosureToSave are those of join.Access.
+	Closure() managed.Closure
+	ClosureToSave() managed.Closure
 	Ready() <-chan struct{}
 	// Cluster and Pinset are valid once Ready is closed.
 	Cluster() *cluster.Cluster
@@ -103,7 +104,7 @@ func (s server) mountRoutes(mux *http.ServeMux) {
 func (s server) pinsetRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pinset", s.whenReady(s.serveDump))
 	mux.HandleFunc("GET /pinset/namespaces/{name}", s.whenReady(s.serveDump))
-	mux.HandleFunc("GET /pinset/closed", s.whenReady(func(w http.ResponseWriter, _ *http.Request) { respond(w, s.ClosedBy(), nil) }))
+	mux.HandleFunc("GET /pinset/closed", s.whenReady(func(w http.ResponseWriter, _ *http.Request) { respond(w, s.ClosureToSave(), nil) }))
 	mux.HandleFunc("GET /pinset/tenants", s.whenReady(s.serveTenants))
 	mux.HandleFunc("POST /pinset/tenants", s.whenReady(s.serveChange((*changer).importTenants)))
 	mux.HandleFunc("POST /pinset/import", s.whenReady(s.serveChange((*changer).importPins)))
@@ -188,7 +189,7 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s server) importer() Importer {
-	return Importer{Cluster: s.Cluster(), Pinset: s.Pinset(), Kinds: s.RecordKinds(), Restrictions: s.Restrictions}
+	return Importer{Cluster: s.Cluster(), Pinset: s.Pinset(), Kinds: s.RecordKinds(), Closure: s.Closure}
 }
 
 func (s server) serveTenants(w http.ResponseWriter, r *http.Request) {

@@ -56,8 +56,8 @@ func (p *stoppedPinset) Close() error {
 	return errors.Join(err, p.state.Close(), p.unlock())
 }
 
-func (p *stoppedPinset) Closed(context.Context) ([]string, error) {
-	return managed.ClosedBy(p.defaults.Restrictions), nil
+func (p *stoppedPinset) Closed(context.Context) (managed.Closure, error) {
+	return managed.ClosureOf(p.defaults.Restrictions), nil
 }
 
 func (p *stoppedPinset) Dump(ctx context.Context, namespace string, begin func(uint64) error, each func(backup.Record) error) ([]string, error) {
@@ -80,7 +80,7 @@ func (p *stoppedPinset) Tenants(ctx context.Context) (out importer.TenantsResult
 	if out.CommandVersion = p.state.Known(); p.defaults.HoldVersion {
 		out.CommandVersion = p.state.Version()
 	}
-	out.Members, out.Restrictions = []peer.ID{p.peer.Identity.ID}, &p.defaults.Restrictions
+	out.Members, out.Closure = []peer.ID{p.peer.Identity.ID}, managed.ClosureOf(p.defaults.Restrictions)
 	out.NeverRan = p.state.ClusterID() == ""
 	return withContents(ctx, out, p.state, time.Now())
 }

@@ -2,7 +2,6 @@ package join
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -49,16 +48,6 @@ func (a Access) Open() []string {
 	required, confirmed := a.Users()
 	return selected(c.IPFSPublic && c.IPFSNode == "" && !c.AllowMixed,
 		len(c.IPFSGatewayListen) > 0 && c.GatewayDefault == config.GatewayPublic, !required && !confirmed)
-}
-
-// Closed returns the settings that close the cluster, or have yet to after a restore.
-func (a Access) Closed() []string {
-	all, open := a.Strictest(), a.Open()
-	required, _ := a.Users()
-	closed := slices.DeleteFunc(a.Restored(), func(key string) bool { return !slices.Contains(open, key) })
-	closed = append(closed, selected(all.Private, all.GatewayAuth, all.Credentials || required)...)
-	slices.Sort(closed)
-	return slices.Compact(closed)
 }
 
 func selected(privacy, gatewayAuth, users bool) (keys []string) {

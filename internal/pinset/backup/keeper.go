@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -19,6 +20,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/walltime"
@@ -44,7 +46,7 @@ type KeeperConfig struct {
 	// until the log is replayed. If CatchUp is nil, the source is always current.
 	CatchUp func(context.Context) error
 	// Closed returns Writer.Closed. If it is nil, no setting closes the cluster.
-	Closed func() []string
+	Closed func() managed.Closure
 }
 
 // Keeper writes scheduled backups of the pinset and prunes old ones.
@@ -72,7 +74,7 @@ func NewKeeper(config KeeperConfig, source Source, fs vfs.FS, logger *slog.Logge
 		config.Dir = filepath.Join(config.DataDir, config.Dir)
 	}
 	if config.Closed == nil {
-		config.Closed = func() []string { return nil }
+		config.Closed = func() managed.Closure { return nil }
 	}
 	return &Keeper{Wall: time.Now, config: config, source: source, fs: fs, logger: logger}, nil
 }
@@ -184,7 +186,7 @@ func (k *Keeper) isCurrent(ctx context.Context, f backupFile, now time.Time) boo
 		return false
 	}
 	saved, err := k.verify(f)
-	if err != nil || f.pins > 0 && !slices.Equal(saved.Closed, k.config.Closed()) { // an empty file has no header
+	if err != nil || f.pins > 0 && !maps.Equal(saved.Closed, k.config.Closed()) { // an empty file has no header
 		return false
 	}
 	current, err := DumpTenants(ctx, k.source, now)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -507,15 +509,15 @@ func TestBackupNoticesTenants(t *testing.T) {
 }
 
 func TestBackupSaysWhatClosesTheCluster(t *testing.T) {
-	var closed []string
+	var closed managed.Closure
 	fs, source := vfs.NewMem(), &fakeSource{cluster: "0123456789abcdef"}
 	source.set(1)
-	k, err := backup.NewKeeper(backup.KeeperConfig{Dir: "/backups", Interval: time.Hour, Keep: 1, Closed: func() []string { return closed }},
+	k, err := backup.NewKeeper(backup.KeeperConfig{Dir: "/backups", Interval: time.Hour, Keep: 1, Closed: func() managed.Closure { return closed }},
 		source, fs, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, now := range [][]string{nil, {"http.users"}} { // only the setting changes
+	for i, now := range []managed.Closure{nil, {"http.users": managed.AllPeers}} { // only the setting changes
 		closed = now
 		if err := k.Backup(t.Context(), epoch.Add(time.Duration(i)*time.Hour)); err != nil {
 			t.Fatal(err)
@@ -526,7 +528,7 @@ func TestBackupSaysWhatClosesTheCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer file.Close()
-		if got, err := backup.Read(file, backup.Rules{}, func(backup.Entry) error { return nil }); err != nil || !slices.Equal(got.Closed, closed) {
+		if got, err := backup.Read(file, backup.Rules{}, func(backup.Entry) error { return nil }); err != nil || !maps.Equal(got.Closed, closed) {
 			t.Errorf("the backup is closed by %q, want %q: %v", got.Closed, closed, err)
 		}
 	}

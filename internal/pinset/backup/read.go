@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 )
 
 // maxProblems is the number of bad lines that are reported individually.
@@ -56,7 +57,7 @@ type Summary struct {
 	Skipped uint64 // entries that are not valid pins: passed to Rules.Skip, or else rejected
 	Export  bool   // the file is an export or backup, not another list of pins
 	// Closed are the settings that closed access to the exported clusters, as far as the input says.
-	Closed []string
+	Closed managed.Closure
 	// Warnings describes input that was ignored, without duplicates.
 	Warnings []string
 	// Tenants holds the namespaces, the records, and the tokens that have not expired.
@@ -142,11 +143,20 @@ func (r *reader) readHeader(marker json.RawMessage) {
 	if err := json.Unmarshal(marker, &h); err != nil {
 		r.problem(fmt.Errorf("invalid %q: %w", pinlist.KeyExportBegins, err))
 	}
-	r.closedBy(h.ClosedBy...)
+	for key, peers := range h.ClosedBy {
+		r.closedBy(key, peers)
+	}
 }
 
-func (r *reader) closedBy(keys ...string) {
-	r.summary.Closed = slices.Compact(slices.Sorted(slices.Values(append(r.summary.Closed, keys...))))
+// closedBy keeps the stricter of what concatenated exports say.
+func (r *reader) closedBy(key string, peers managed.Peers) {
+	if r.summary.Closed == nil {
+		r.summary.Closed = managed.Closure{}
+	}
+	if peers != managed.SomePeers || r.summary.Closed[key] == managed.AllPeers {
+		peers = managed.AllPeers
+	}
+	r.summary.Closed[key] = peers
 }
 
 func (r *reader) problem(err error) {

@@ -71,7 +71,9 @@ func (f tenantFields) parseClaims(pin api.Pin) ([]api.Claim, error) {
 func (r *reader) handleTenant(record Record) {
 	var name string
 	if stored := record.Stored; stored != nil && stored.Kind == managed.ClosedAccessKind {
-		r.closedBy(stored.Name)
+		var value managed.ClosedAccess
+		_ = json.Unmarshal([]byte(stored.Value), &value) // an invalid one counts for all peers
+		r.closedBy(stored.Name, value.Peers)
 		return
 	} else if stored != nil {
 		name = fmt.Sprintf("the %s record %q of namespace %q", stored.Kind, stored.Name, stored.Namespace)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
@@ -29,8 +30,8 @@ type Writer struct {
 	last  []byte // the latest line without its closing brace, buffered in case it needs the end marker
 	lines uint64
 
-	// Closed are the settings that close access to the cluster; see managed.ClosedBy. Set it before the first record.
-	Closed []string
+	// Closed are the settings that close access to the cluster. Set it before the first record.
+	Closed managed.Closure
 
 	// Pins counts the pins without claims and the claims written; the others count their lines.
 	Pins, Namespaces, Tokens, Records, Shards uint64
@@ -154,7 +155,7 @@ func (w *Writer) writeLine(object any) error {
 // header describes an export as a whole. It is the value of the first marker, because IPFS Cluster would refuse
 // a line of its own. An empty one is written as true.
 type header struct {
-	ClosedBy []string `json:"closed_by"`
+	ClosedBy managed.Closure `json:"closed_by"`
 }
 
 // encode is json.Marshal without HTML escapes.

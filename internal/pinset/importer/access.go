@@ -2,6 +2,7 @@ package importer
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -18,19 +19,19 @@ var howToClose = map[string]string{
 	managed.ClosedByPrivacy:     "it was private: set ipfs.public to false on every peer, and restart",
 }
 
-// checkAccess fails unless every member is as closed as the saved cluster. restrictions is nil from a peer of an
-// earlier release.
-func (i *Importer) checkAccess(restrictions *api.Restrictions) error {
+// checkAccess fails unless the cluster is as closed as the saved one. now is nil from a peer of an earlier release.
+func (i *Importer) checkAccess(now managed.Closure) error {
 	if i.AllowOpen || len(i.closed) == 0 {
 		return nil
 	}
-	if restrictions == nil {
+	keys := slices.Sorted(maps.Keys(i.closed))
+	if now == nil {
 		return api.Errorf(api.CodeUnsupported, "the cluster of the %s was closed by %s, and this peer's release does not tell whether its own is; "+
-			"use an upgraded peer, or add --allow-open", i.source(), strings.Join(i.closed, ", "))
+			"use an upgraded peer, or add --allow-open", i.source(), strings.Join(keys, ", "))
 	}
 	var open []string
-	for _, key := range i.closed {
-		if !slices.Contains(managed.ClosedBy(*restrictions), key) {
+	for _, key := range keys {
+		if now[key] != managed.AllPeers && now[key] != i.closed[key] {
 			open = append(open, cmp.Or(howToClose[key], "it had the setting "+key+", which this release does not know"))
 		}
 	}

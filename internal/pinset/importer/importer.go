@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -80,7 +81,7 @@ type Importer struct {
 	depthLimited map[string]int             // for each namespace in the file, a line with a depth-limited pin that its target namespace would reject
 	tenants      backup.Tenants             // the namespaces and tokens to store
 	records      []backup.Record            // the replicated records to store
-	closed       []string                   // the settings that closed access to the saved cluster
+	closed       managed.Closure            // the settings that closed access to the saved cluster
 	hasRecord    map[state.RecordKey]bool   // the records in the input, in either form
 	claimRecords []state.Record             // those that are claims
 	partsOf      map[state.RecordKey]uint64 // number of claims; see partOf

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/managed"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -57,8 +58,8 @@ type TenantsResult struct {
 	History *History       `json:",omitempty"`
 	// NamesOnStandby says that restored names do not override the records of the original cluster.
 	NamesOnStandby bool `json:",omitempty"`
-	// Restrictions are those that every member has.
-	Restrictions *api.Restrictions `json:",omitempty"`
+	// Closure is empty, and not nil, for an open cluster.
+	Closure managed.Closure `json:",omitzero"`
 }
 
 // FailureOf returns an ImportFailure that names the pin or claim of a record. Its Error is not set.

@@ -24,7 +24,7 @@ func (i *Importer) planTenants(ctx context.Context) (current TenantsResult, err 
 	if current, err = i.pinset.Tenants(ctx); err != nil && (!onlyPins || isTransient(err)) { // the first releases lack the route
 		return current, fmt.Errorf("read the cluster's namespaces: %w", err)
 	}
-	if err := i.checkAccess(current.Restrictions); err != nil {
+	if err := i.checkAccess(current.Closure); err != nil {
 		return current, err
 	}
 	i.present = indexPresent(current, i.Written)

@@ -13,18 +13,38 @@ const (
 	ClosedByGatewayAuth = "ipfs.gateway_auth"
 )
 
-// ClosedBy returns the sorted settings by which r closes access.
-func ClosedBy(r api.Restrictions) (keys []string) {
-	if r.Credentials {
-		keys = append(keys, ClosedByUsers)
+// Closure has the settings that close access to a cluster, each with the peers on which it does.
+type Closure map[string]Peers
+
+// Peers says how many members of a cluster have a setting.
+type Peers string
+
+// The values of Peers.
+const (
+	AllPeers  Peers = "all"
+	SomePeers Peers = "some"
+)
+
+// ClosedAccess is the value of a record of ClosedAccessKind. That of release 0.6 is empty, and counts as AllPeers.
+type ClosedAccess struct {
+	Peers Peers `json:"peers,omitempty"`
+}
+
+// ClosureOf returns the closure of a cluster whose members have these restrictions. It is not nil.
+func ClosureOf(members ...api.Restrictions) Closure {
+	counts, closure := map[string]int{}, Closure{}
+	for _, r := range members {
+		for key, closed := range map[string]bool{ClosedByUsers: r.Credentials, ClosedByGatewayAuth: r.GatewayAuth, ClosedByPrivacy: r.Private} {
+			if !closed {
+				continue
+			}
+			closure[key] = SomePeers
+			if counts[key]++; counts[key] == len(members) {
+				closure[key] = AllPeers
+			}
+		}
 	}
-	if r.GatewayAuth {
-		keys = append(keys, ClosedByGatewayAuth)
-	}
-	if r.Private {
-		keys = append(keys, ClosedByPrivacy)
-	}
-	return keys
+	return closure
 }
 
 // Exposure says what a peer exposes that leaves one of these settings open although other has closed it.
