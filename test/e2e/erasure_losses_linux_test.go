@@ -117,6 +117,7 @@ func TestErasureNamesLostShards(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 7, nil)
 	f := c.addCoded(1)
+	shards := c.shards() // a list needs a quorum
 	lost := c.killThreeOfAStripe(c.pinnedHolders(f.root)[0])
 	c.waitSurvives(f.root, -1)
 	for _, p := range c.alive() {
@@ -126,7 +127,7 @@ func TestErasureNamesLostShards(t *testing.T) {
 		}
 		status, _, _ := p.ctl(time.Minute, "status", f.root.String())
 		for command, text := range map[string]string{"cat": problem, "status": status} {
-			if named := c.namedShards(text, lost); named < 3 {
+			if named := namedShards(text, shards, lost); named < 3 {
 				t.Errorf("%s on %s names %d lost shards: %s", command, p.name, named, text)
 			}
 		}
@@ -152,8 +153,8 @@ func (c *testCluster) killThreeOfAStripe(spared *testPeer) (lost []*testPeer) {
 }
 
 // namedShards counts the shards of the given peers that text mentions.
-func (c *testCluster) namedShards(text string, peers []*testPeer) (n int) {
-	for _, shard := range c.shards() {
+func namedShards(text string, shards []api.Pin, peers []*testPeer) (n int) {
+	for _, shard := range shards {
 		if strings.Contains(text, shard.Cid.String()) && slices.ContainsFunc(peers, func(p *testPeer) bool { return shard.AllocatedTo(p.id) }) {
 			n++
 		}
