@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -48,7 +49,7 @@ const (
 	// noPins: the peer is in maintenance or restarting, and keeps its pins. Its replicas still do not count as live,
 	// so that the loss of another holder gets the right priority.
 	noPins       urgency = iota
-	belowMinimum         // pins with fewer live replicas than their minimum
+	belowMinimum         // pins with fewer live replicas than their minimum, and awaitedPins
 	allPins
 )
 
@@ -265,12 +266,13 @@ func (r *replicaSource) replace(due []peer.ID, lost losses) *mover.Work {
 			r.done[id] = done
 		}
 	})
+	awaited := sync.OnceValue(r.awaited)
 	work.Tasks = r.withStatus(lost, mover.FewestFirst(r.Relocator.PinsOf(due), func(pin api.Pin) (int, bool) {
 		if layout.Of(pin).Coded() {
 			return r.shardDue(pin, lost)
 		}
 		live := lost.live(pin)
-		return live, lost.affects(pin, live, due)
+		return live, lost.affects(pin, live, due) || awaited().waitsFor(pin, live, due)
 	}))
 	work.Tasks = relocate.TimeScan(work.Tasks, &scan)
 	return work

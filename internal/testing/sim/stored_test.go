@@ -75,6 +75,24 @@ func TestStoredMeansTwoCopies(t *testing.T) {
 	}
 }
 
+// A new pin does not wait ten minutes for a holder that has crashed.
+func TestNewPinReplacesADeadHolder(t *testing.T) {
+	simulate(t, three, func(c *Cluster) {
+		c.WaitAllUp()
+		via, dead := c.Leader(), c.Follower()
+		dead.Crash(0)
+		defer c.Start(dead)
+		stored := c.pinByREST(via, 1, fmt.Sprintf("&replication-min=1&replication-max=2&user-allocations=%s,%s", via.ID, dead.ID))
+		time.Sleep(40 * time.Second)
+		for what, got := range stored() {
+			if !got {
+				t.Errorf("it is not stored for %s", what)
+			}
+		}
+		c.wantCopies(1, 2)
+	})
+}
+
 // A check that outlasts the request shows in the status, also if it concerns a shard.
 func TestStatusShowsARunningCheck(t *testing.T) {
 	for name, options := range map[string]api.PinOptions{"whole": replicas(1, 2), "stripes": {Erasure: "2+1"}} {
