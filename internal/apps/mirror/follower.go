@@ -218,6 +218,9 @@ func (r *run) advance(ctx context.Context, superseded bool) error {
 	if err := r.pinIndex(ctx, r.Next); err != nil {
 		return err
 	}
+	if waits, err := r.awaitQuota(ctx); waits || err != nil {
+		return err
+	}
 	// Another leader must be able to read the index, in order to finish the change.
 	if complete, err := r.indexes.complete(ctx, r.Next.Root.Cid); !complete {
 		return err

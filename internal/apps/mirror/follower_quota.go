@@ -59,6 +59,23 @@ func (r *run) roomForIndex(ctx context.Context, target version) (version, error)
 	return version{r.Applied.Root, min(r.Applied.Budget, api.Bytes(remainder(uint64(target.Budget), size)))}, nil
 }
 
+// awaitQuota reports whether the quota may still refuse the index of Next, whose holders would then drop it. If the
+// index no longer fits, it gives up Next, of which nothing has been applied, so that roomForIndex can make room.
+func (r *run) awaitQuota(ctx context.Context) (waits bool, _ error) {
+	claim, _, err := r.indexes.get(r.Next.Root.Cid)
+	if err != nil || !claim.AwaitsQuota() || r.Added || r.Next.Root == r.Applied.Root {
+		return false, err
+	}
+	_, to, err := r.open(ctx, version{}, r.Next)
+	if err != nil || claim.Limit >= to.Index.Totals().IndexBytes {
+		return true, err
+	}
+	if err = r.indexes.remove(ctx, r.Next.Root.Cid); err == nil {
+		r.Next = version{}
+	}
+	return true, err
+}
+
 // indexClaimBytes allows for the name and metadata of an index's pin, which count toward the quota.
 const indexClaimBytes = 512
 
