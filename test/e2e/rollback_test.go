@@ -5,6 +5,7 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"maps"
 	"math/rand/v2"
@@ -92,14 +93,21 @@ func TestHoldVersion(t *testing.T) {
 	c := newClusterOf(t, old, 1, onAllPeers(""))
 	p := c.peers[0]
 	p.env["CLUSTER_CLUSTER_HOLD_VERSION"] = "true"
-	for _, program := range []string{"", old, ""} {
-		p.restartWith(program)
-		p.mustOwnCtl("pin add --allocations " + p.id.String() + " bafkqaaa")
-		c.waitHealthy()
-		if id, err := p.rest.ID(t.Context()); err != nil || id.ClusterVersion != versionOfRelease {
-			t.Fatalf("the held cluster has version %d; %v", id.ClusterVersion, err)
+	p.restartWith("")
+	p.mustOwnCtl("pin add --allocations " + p.id.String() + " bafkqaaa")
+	eventually(t, startTime, "the leader has tried again to raise the version", func(ctx context.Context) error {
+		peers, err := p.rest.LocalWorkers(ctx)
+		tried := func(w api.Worker) bool { return w.Name == "command-version" && w.Successes > 1 }
+		if err == nil && !slices.ContainsFunc(peers[0].Workers, tried) {
+			return errors.New("not yet")
 		}
+		return err
+	})
+	if id, err := p.rest.ID(t.Context()); err != nil || id.ClusterVersion != versionOfRelease {
+		t.Fatalf("the held cluster has version %d; %v", id.ClusterVersion, err)
 	}
+	p.restartWith(old)
+	p.mustOwnCtl("pin ls bafkqaaa")
 	delete(p.env, "CLUSTER_CLUSTER_HOLD_VERSION")
 	p.restartWith("")
 	c.awaitNewestVersion()
@@ -109,6 +117,7 @@ func TestHoldVersion(t *testing.T) {
 	if err := p.waitExit(startTime); err == nil || len(p.logLines("only supports versions up to 18")) == 0 {
 		t.Errorf("the last release ended with %v:\n%s", err, tail(p.logAt, 10))
 	}
-	p.restartWith("")
+	p.program = ""
+	p.startReady()
 	p.mustOwnCtl("pin ls bafkqaaa")
 }
