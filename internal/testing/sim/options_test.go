@@ -82,9 +82,10 @@ func TestCreatedInAMixedCluster(t *testing.T) {
 			c.Start(p)
 			time.Sleep(30 * time.Second)
 		}
-		var after api.Pin
+		after, content := api.Pin{}, 2
 		c.until("microseconds", func() error {
-			if after = c.Pin(c.Follower(), 2, api.PinOptions{}).Pin; after.Timestamp.Nanosecond() == 0 {
+			content++ // a pin that is repeated keeps its time
+			if after = c.Pin(c.Follower(), content, api.PinOptions{}).Pin; after.Timestamp.Nanosecond() == 0 {
 				return fmt.Errorf("the pin has the time %s", after.Timestamp)
 			}
 			return nil
