@@ -209,6 +209,9 @@ func (o PinOptions) Updating(other PinOptions) PinOptions {
 			option.Copy(&other, &o)
 		}
 	}
+	if o.InShards() { // each shard gets its own holders
+		other.UserAllocations = o.UserAllocations
+	}
 	return other
 }
 

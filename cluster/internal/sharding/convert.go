@@ -147,7 +147,7 @@ func checkShards(by api.Caller, set claims.Set, req ops.ConvertRequest) error {
 	if own := set.Recursive(by.In()); len(own) > 0 && set.RecordsForms && !by.May(api.ScopeAdmin) { // it changes no other claim
 		options, _ = api.MergeClaims(own)
 	}
-	options.Shard, options.ShardSize = true, req.ShardSize
+	options.Shard, options.ShardSize, options.UserAllocations = true, req.ShardSize, nil // named holders then keep only the root
 	if err := cmp.Or(options.Validate(), CheckSize(by, options)); err != nil {
 		return err
 	}

@@ -93,7 +93,7 @@ func TestRebalanceOntoFullDisks(t *testing.T) {
 			p.Disk.SetCapacity(100 * blockBytes)
 		}
 		options := replicas(1, 2)
-		options.UserAllocations = []peer.ID{peers[0].ID, peers[1].ID}
+		options.Prefer = []peer.ID{peers[0].ID, peers[1].ID}
 		for i := range balancedPins {
 			c.Pin(c.Leader(), drained+i, options)
 		}

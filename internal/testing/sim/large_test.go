@@ -39,7 +39,7 @@ func (c *Cluster) pinLarge(id api.Cid, options api.PinOptions) {
 	c.t.Helper()
 	options.Origins = c.Origin.addresses()
 	c.must(c.Use(c.Leader(), time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
-		_, err := via.Pin(ctx, api.PinRequest{Cid: id, Options: options})
+		_, err := via.Pin(ctx, api.PinRequest{Cid: id, Options: options, Reset: api.Reset{Clear: []string{"max-size"}}})
 		return err
 	}))
 }

@@ -75,7 +75,9 @@ func TestTagsBindTheCopiesOfAnotherNamespace(t *testing.T) {
 		d.expectWhole(1)
 		d.pinIn("a", replicas(1, 2))
 		time.Sleep(5 * time.Minute)
-		d.expectWhole(1)
+		if root, _ := d.stored(); len(root.Allocations) != 1 || root.ReplicationFactorMin != 2 { // so repair raises an alert
+			t.Errorf("the shared pin is %+v", root)
+		}
 		d.unpinIn(api.DefaultNamespace)
 		time.Sleep(5 * time.Minute)
 		d.expectWhole(2)
