@@ -104,6 +104,9 @@ func meantForPeer(name, value string) (hint string, meant bool) {
 	if hint := ipfsClusterHint(name); hint != "" {
 		return hint, value != ""
 	}
+	if hint, opposite := oppositeVariables[name]; opposite {
+		return hint, true
+	}
 	if near := cmp.Or(misspeltVariable(name), misplacedVariable(name)); near != "" {
 		return cmp.Or(ipfsClusterHint(near), fmt.Sprintf("; did you mean %s?", near)), true
 	}

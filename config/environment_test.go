@@ -10,8 +10,10 @@ import (
 func TestVariablesThatWouldBeIgnoredStopTheStart(t *testing.T) {
 	for entry, hint := range map[string]string{
 		"CLUSTER_IPFS_PUBLIK=false":                                       "CLUSTER_IPFS_PUBLIC",
-		"CLUSTER_IPFS_PRIVATE=true":                                       "CLUSTER_IPFS_PUBLIC",
-		"CLUSTER_PRIVATE=true":                                            "CLUSTER_IPFS_PUBLIC",
+		"CLUSTER_IPFS_PRIVATE=true":                                       "CLUSTER_IPFS_PUBLIC=false",
+		"CLUSTER_PRIVATE=true":                                            "CLUSTER_IPFS_PUBLIC=false",
+		"CLUSTER_HTTP_SECURE=true":                                        "CLUSTER_HTTP_USERS_FILE",
+		"CLUSTER_IPFS_GATEWAY_PUBLIC=false":                               "CLUSTER_IPFS_GATEWAY_AUTH=true",
 		"CLUSTER_PUBLIC=false":                                            "CLUSTER_IPFS_PUBLIC",
 		"CLUSTER_IFPS_PUBLIC=false":                                       "CLUSTER_IPFS_PUBLIC",
 		"CLUSTER_IPFSPUBLIC=false":                                        "CLUSTER_IPFS_PUBLIC",

@@ -6,6 +6,15 @@ import (
 	"strings"
 )
 
+// oppositeVariables has hints for the names that mean the opposite of a setting. Suggesting only the setting's
+// name would lead to the same value there, which opens the peer.
+var oppositeVariables = map[string]string{
+	"CLUSTER_PRIVATE":             "; for a private peer, set CLUSTER_IPFS_PUBLIC=false",
+	"CLUSTER_IPFS_PRIVATE":        "; for a private peer, set CLUSTER_IPFS_PUBLIC=false",
+	"CLUSTER_IPFS_GATEWAY_PUBLIC": "; to require credentials on the gateway, set CLUSTER_IPFS_GATEWAY_AUTH=true",
+	"CLUSTER_HTTP_SECURE":         "; set CLUSTER_HTTP_USERS_FILE for passwords, and CLUSTER_HTTP_TLS_CERT for TLS",
+}
+
 // misspeltVariable returns the variable, of the peer or of IPFS Cluster, that differs from name only by case,
 // separators or a typing error. It returns "" if there is none.
 func misspeltVariable(name string) (near string) {
@@ -28,7 +37,7 @@ func misspeltVariable(name string) (near string) {
 // misplacedVariable returns the variable of the setting that name has under another prefix or without its
 // section, or "". It leaves out the words that other programs are likely to use, as in CLUSTER_NODE.
 func misplacedVariable(name string) string {
-	if slices.Contains([]string{"CLUSTER_PUBLIC", "CLUSTER_PRIVATE", "CLUSTER_IPFS_PRIVATE"}, name) {
+	if name == "CLUSTER_PUBLIC" {
 		return Variable(publicKey)
 	}
 	for _, s := range settings {
