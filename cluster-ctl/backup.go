@@ -109,15 +109,31 @@ func (p *program) openTarget(c *cli.Context, config target.Config, options archi
 }
 
 // openOrStart is like openTarget, but an empty target becomes a backup, unless it is known to have had one.
-func (p *program) openOrStart(c *cli.Context, config target.Config) (*archive.Archive, error) {
+// decided says that the backup has a recipient or skips the secrets.
+func (p *program) openOrStart(c *cli.Context, config target.Config, decided bool) (*archive.Archive, error) {
 	return p.openTarget(c, config, archive.Options{Create: true, MayCreate: func() error {
 		status, _ := p.cluster.BackupStatus(c.Context) // a backup must work without a leader; the cache still guards the target
 		if status.Schedule == nil || status.Schedule.Target != absoluteTarget(config.Location) {
-			return nil
+			return p.checkSecrets(c, decided)
 		}
 		return fmt.Errorf("%s had the backup of the schedule and is now empty; check that its disk is mounted. "+
 			"To start a new backup there, run 'cluster-ctl backup schedule set --clear archive'", status.Schedule.Target)
 	}})
+}
+
+// checkSecrets keeps a backup that will be refused from starting an archive.
+func (p *program) checkSecrets(c *cli.Context, decided bool) error {
+	if decided {
+		return nil
+	}
+	info, export, err := p.cluster.BackupPinset(c.Context)
+	if err != nil {
+		return nil // the backup, or the leader, checks again
+	}
+	if _ = export.Close(); info.Secrets > 0 {
+		return archive.ErrNoRecipient
+	}
+	return nil
 }
 
 // absoluteTarget returns a location as a schedule has it. A peer refuses a path that stays relative.

@@ -54,7 +54,7 @@ func (p *program) backupRun(c *cli.Context) error {
 	if _, err := p.cluster.Count(c.Context, api.PinFilter{}); err != nil { // and so does a peer without a leader
 		return err
 	}
-	backup, err := p.openOrStart(c, config)
+	backup, err := p.openOrStart(c, config, len(recipients) > 0 || c.Bool("skip-secrets"))
 	if err != nil {
 		return err
 	}

@@ -96,10 +96,11 @@ func (p *program) scheduledArchive(c *cli.Context, req api.BackupScheduleRequest
 	config := target.Config{Location: req.Target, Region: req.Region, CACert: []byte(req.CACert), BytesPerSecond: req.BytesPerSecond,
 		AccessKey: req.Credentials.AccessKey, SecretKey: req.Credentials.SecretKey, SessionToken: req.Credentials.SessionToken}
 	var backup *archive.Archive
+	decided := len(req.Recipients) > 0 || req.SkipSecrets
 	if slices.Contains(req.Reset.Clear, "archive") {
-		backup, err = p.openTarget(c, config, archive.Options{Create: true, Restart: true})
+		backup, err = p.openTarget(c, config, archive.Options{Create: true, Restart: true, MayCreate: func() error { return p.checkSecrets(c, decided) }})
 	} else {
-		backup, err = p.openOrStart(c, config)
+		backup, err = p.openOrStart(c, config, decided)
 	}
 	if err != nil {
 		return "", err

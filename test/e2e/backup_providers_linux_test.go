@@ -197,5 +197,10 @@ func TestBackupToAnEmptiedTarget(t *testing.T) {
 	}
 	tool.want(1, "is now empty", "run")
 	tool.want(1, "--clear archive", set...)
-	tool.must(append(set, "--clear", "archive")...)
+	p.onceSupported("name create site")
+	tool.want(2, "--skip-secrets", append(set, "--clear", "archive")...)
+	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
+		t.Errorf("a refused schedule has left %v: %v", files, err)
+	}
+	tool.must(append(set, "--clear", "archive", "--skip-secrets")...)
 }

@@ -15,7 +15,7 @@ const AllowOpenUsage = "go on although this cluster is public, or asks for no cr
 
 var howToClose = map[string]string{
 	managed.ClosedByUsers:       "it required credentials: add a user with 'cluster-ctl config set --file FILE http.users.NAME', or set http.users on every peer",
-	managed.ClosedByGatewayAuth: "its gateway required credentials: set ipfs.gateway_auth to true on every peer, and restart",
+	managed.ClosedByGatewayAuth: "its gateway required credentials: that of a private peer does once it has a user; on others, set ipfs.gateway_auth to true and restart",
 	managed.ClosedByPrivacy:     "it was private: set ipfs.public to false on every peer, and restart",
 }
 

@@ -13,7 +13,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// followOf, nameOf and ruleOf decode the value of a record. The kind's own check reports an invalid one.
+// syncKind is the kind of the records with the options of a sync.
+const syncKind = "sync"
+
+// followOf, nameOf, syncOf and ruleOf decode the value of a record. The kind's own check reports an invalid one.
 func followOf(value string) (follow managed.Follow) {
 	_ = json.Unmarshal([]byte(value), &follow)
 	return follow
@@ -22,6 +25,11 @@ func followOf(value string) (follow managed.Follow) {
 func nameOf(value string) (name managed.Name) {
 	_ = json.Unmarshal([]byte(value), &name)
 	return name
+}
+
+func syncOf(value string) (options api.SyncOptions) {
+	_ = json.Unmarshal([]byte(value), &options)
+	return options
 }
 
 func ruleOf(value string) (rule api.DenyRule) {
@@ -58,6 +66,8 @@ func (i *Importer) chooseRecords() {
 		change := Change{Kind: saved.Kind, Namespace: saved.Namespace, Name: cmp.Or(name.Label, saved.Name)}
 		if saved.Kind == denyKind {
 			change.Name = cmp.Or(ruleOf(saved.Value).Name, ruleOf(saved.Value).Cid.String())
+		} else if saved.Kind == syncKind { // the record is named after a hash
+			change.Name = cmp.Or(syncOf(saved.Value).Pin.Name, saved.Name)
 		}
 		switch {
 		case saved.Kind != denyKind && (!i.scope.selects(saved.Namespace) || i.scope.moves()),

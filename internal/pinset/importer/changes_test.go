@@ -45,6 +45,14 @@ func TestImportThroughAnOlderPeerLosesAndExposesNothing(t *testing.T) {
 	}
 }
 
+func TestPlanNamesASync(t *testing.T) {
+	var log strings.Builder
+	saved := []backup.Record{acme(5), recordOf("sync", "acme", "108cc367bb87c04f", `{"pin":{"name":"www"}}`)}
+	if (liveCluster{history: History{Complete: true}}).outcomeOf(t, saved, Options{Log: &log}); !strings.Contains(log.String(), `sync "www"`) {
+		t.Errorf("the import says\n%s", &log)
+	}
+}
+
 func TestSkippedPinsAreCounted(t *testing.T) {
 	var log strings.Builder
 	liveCluster{history: removed("namespace", "acme", "")}.outcomeOf(t, []backup.Record{acme(5), claimIn("", nil)}, Options{Log: &log})
