@@ -115,6 +115,9 @@ func (im *carImporter) read(from io.Reader, name string) error {
 			}
 			err = io.ErrUnexpectedEOF // the file ends after the length of a block
 		}
+		if errors.Is(err, io.ErrUnexpectedEOF) && !errors.As(err, new(*api.Error)) {
+			return api.Errorf(api.CodeInvalid, "CAR ends inside a block, so the file or its upload was cut off; nothing was pinned: export or send it again")
+		}
 		if err != nil {
 			return carError("read CAR block (at most 2MiB)", err)
 		}

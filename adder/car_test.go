@@ -134,7 +134,7 @@ func TestCAR(t *testing.T) {
 		{"no root", carOf(nil, one), api.CodeInvalid, "0 roots"},
 		{"two roots", carOf([]cid.Cid{one.Cid(), two.Cid()}, one, two), api.CodeInvalid, "2 roots"},
 		{"corrupt", carOf(roots, root, lie, two), api.CodeInvalid, "integrity"},
-		{"cut off", whole[:len(whole)-2], api.CodeInvalid, ""},
+		{"cut off", whole[:len(whole)-2], api.CodeInvalid, "cut off"},
 		{"not a CAR", []byte("hello, this is no CAR"), api.CodeInvalid, "header"},
 		{"empty", nil, api.CodeInvalid, "header"},
 		{"with a block over the limit", carOf([]cid.Cid{big.Cid()}, big), api.CodeTooLarge, "2097152"},

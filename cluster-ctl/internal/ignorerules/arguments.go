@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // argument is a local path on a command line.
@@ -29,6 +30,7 @@ func (p *Placed) Select(paths []string) (kept []string, _ error) {
 		return paths, nil
 	}
 	args := localArguments(paths)
+	p.wrapped = len(paths) > 1
 	s := selection{Placed: p, working: absolute("."), shared: sharedDirectory(args), byParent: map[string]reading{}}
 	ignored := map[string]bool{}
 	for _, arg := range args {
@@ -120,4 +122,23 @@ func (s selection) empties(dir string) bool {
 func (r reading) withoutGit() reading {
 	r.layers = slices.DeleteFunc(slices.Clone(r.layers), layer.isOfGit)
 	return r
+}
+
+// ignoresInWrapper applies the rules with a slash from the directory that wraps several arguments, so that "public/*"
+// stores no more than "public" would. Select has decided about the argument itself.
+func (p *Placed) ignoresInWrapper(argument, below string, isDir bool) bool {
+	if !p.wrapped || p.git.MatchPath(argument, true) {
+		return false
+	}
+	stored := argument + "/" + below
+	asked := stored
+	if isDir {
+		asked += "/"
+	}
+	match := p.git.MatchDetail(asked)
+	if !match.Ignored || !strings.Contains(strings.TrimRight(p.lines[match.Line-1], "/ "), "/") {
+		return false
+	}
+	p.warnOfEntry(stored, fmt.Sprintf("was left out by the rule %q", p.lines[match.Line-1]))
+	return true
 }

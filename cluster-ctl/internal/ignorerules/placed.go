@@ -64,6 +64,7 @@ type Placed struct {
 	readsGitFiles bool
 	// keepsAnArgument is true if the rules leave something of one of several arguments.
 	keepsAnArgument bool
+	wrapped         bool // the arguments are stored in one directory
 }
 
 // placedSource holds the rules of a Source.
@@ -299,6 +300,8 @@ func (p *Placed) Ignores(root, below string, isDir bool) bool {
 			"include it with --ignore %q", "!/"+below))
 	case !fromTop && rule != "":
 		p.warnOfEntry(below, fmt.Sprintf("was left out by the rule %q, as in Git", rule))
+	case !fromTop:
+		return p.ignoresInWrapper(filepath.Base(r.root), below, isDir)
 	}
 	return fromTop || rule != ""
 }

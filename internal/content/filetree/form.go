@@ -200,6 +200,11 @@ func (f Form) roots() ([]root, error) {
 		return nil, api.Errorf(api.CodeInvalid, "nothing to add; name at least one file")
 	}
 	for _, r := range out {
+		if info, err := os.Lstat(r.path); err == nil && len(out) > 1 { // a shell may have expanded a pattern to it
+			if err := f.checkSecret(filepath.Dir(r.path), filepath.Dir(r.path), fs.FileInfoToDirEntry(info)); err != nil {
+				return nil, ReadError(err)
+			}
+		}
 		if r.link != "" && !r.leadsInto(out) {
 			return nil, api.Errorf(api.CodeInvalid, "%s is a symbolic link, which would be stored without its target; use --dereference-args to add %q", seen[r.name], r.link)
 		}
