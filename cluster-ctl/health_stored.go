@@ -30,6 +30,9 @@ type storedReport struct {
 	First      []unstoredPin `json:"first_unstored,omitempty"`
 	// FailedNodes names the peers whose IPFS node or its disk does not work. They still report their pins as pinned.
 	FailedNodes []string `json:"failed_nodes,omitempty"`
+
+	// peerDown means that a pin with one holder may get its second when a member returns, so it is not stored yet.
+	peerDown bool
 }
 
 type unstoredPin struct {
@@ -63,7 +66,11 @@ func (p *program) checkStored(ctx context.Context) error {
 			names = append(names, namespace.Name)
 		}
 	}
-	var report storedReport
+	alerts, err := p.cluster.Alerts(ctx)
+	if err != nil {
+		return err
+	}
+	report := storedReport{peerDown: slices.ContainsFunc(alerts, func(a api.Alert) bool { return a.Name == api.AlertPing })}
 	for _, name := range append(names, api.DefaultNamespace) {
 		err := report.addNamespace(ctx, cluster.In(name), name)
 		if err == nil && hasTrash[name] {
@@ -95,9 +102,17 @@ func (r *storedReport) addNamespace(ctx context.Context, cluster *client.Client,
 		if r.Pins++; !isStored(have) {
 			r.addUnstored(unstoredPin{Cid: have.Pin.Cid, Namespace: name, Name: have.Pin.Name, Copies: have.Complete,
 				Minimum: minimumOf(have), Problem: have.Problem()})
+		} else if r.awaitsPeer(have.Pin.PinOptions, have.Complete) {
+			r.addUnstored(unstoredPin{Cid: have.Pin.Cid, Namespace: name, Name: have.Pin.Name, Copies: have.Complete,
+				Minimum: have.Pin.WantedCopies(), Problem: "a peer that may take its second copy is down; start it, or remove it with 'cluster-ctl peers rm'"})
 		}
 	}
 	return nil
+}
+
+// awaitsPeer reports whether a pin has one copy of two while a member is down.
+func (r *storedReport) awaitsPeer(options api.PinOptions, complete int) bool {
+	return r.peerDown && complete == 1 && options.WantedCopies() > 1
 }
 
 func (r *storedReport) addUnstored(pin unstoredPin) {
@@ -129,6 +144,9 @@ func (r *storedReport) addTrash(ctx context.Context, cluster *client.Client, nam
 			state, exists := states[entry.Cid]
 			if !exists { // it was purged after it was listed
 				continue
+			}
+			if r.awaitsPeer(entry.Options, state.Copies) {
+				state.Needed = entry.Options.WantedCopies()
 			}
 			if r.Pins++; state.Copies < max(1, state.Needed) {
 				r.addUnstored(unstoredPin{Cid: entry.Cid, Namespace: name, Name: entry.Options.Name, Copies: state.Copies, Minimum: max(1, state.Needed),

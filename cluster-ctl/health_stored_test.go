@@ -24,6 +24,14 @@ func TestStoredTrustsNoIncompleteAnswer(t *testing.T) {
 			"/restore/check": fmt.Sprintf(`[{"cid":%q,%s}]`, id, state),
 		}
 	}
+	oneHolder := func(alerts string) map[string]string {
+		return map[string]string{
+			"/health/alerts": alerts,
+			"/allocations": fmt.Sprintf(`{"cid":%q,"mode":"recursive","max_depth":-1,"replication_factor_min":1,"replication_factor_max":2,"allocations":[%q]}`,
+				id, fakePeers[0].id) + "\n" + end,
+			"/pins": fmt.Sprintf(`{"cid":%q,"peer_map":{%q:{"status":"pinned"}}}`, id, fakePeers[0].id) + "\n" + end,
+		}
+	}
 	for name, test := range map[string]struct {
 		responses map[string]string
 		stored    bool
@@ -31,6 +39,8 @@ func TestStoredTrustsNoIncompleteAnswer(t *testing.T) {
 	}{
 		"a stored entry of the trash": {trashed(`"mode":"recursive","copies":2,"needed":2`), true, "everything is stored: 2 pins"},
 		"a lost entry of the trash":   {trashed(`"mode":"recursive","copies":0,"needed":2`), false, "| old | 0 of 2 copies: it is in the trash"},
+		"no second peer":              {oneHolder(`[]`), true, "everything is stored: 1 pin"},
+		"the second peer is down":     {oneHolder(`[{"name":"ping"}]`), false, "1 of 2 copies: a peer that may take its second copy is down"},
 		"a failed IPFS node":          {map[string]string{"/health/alerts": `[{"name":"ipfs","peername":"peer1"}]`}, false, "IPFS node of peer1"},
 		"truncated namespaces":        {map[string]string{"/namespaces": ""}, false, "truncated"},
 		"truncated pins":              {map[string]string{"/allocations": ""}, false, "truncated"},
