@@ -74,7 +74,8 @@ func TestEveryRouteNamesWhatItIgnores(t *testing.T) {
 		}
 		switch {
 		case r.Body != nil:
-		case strings.HasPrefix(r.Path, "/uploads") && (r.Method == http.MethodPost || r.Method == http.MethodPatch):
+		case strings.HasPrefix(r.Path, "/uploads") && (r.Method == http.MethodPost || r.Method == http.MethodPatch),
+			r.Path == "/peers" && r.Method == http.MethodPost:
 			check("", "content", "")
 		case r.Scope == route.Public:
 			check("", `{"colour":"red"}`, "body")

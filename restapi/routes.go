@@ -79,7 +79,7 @@ func (s *server) peerOperations() []entry {
 			Responses: []any{api.Capabilities{}}}),
 		custom(s, ops.Peers, s.listPeers),
 		op("POST", "/peers", noParams(s.addPeer), route.Route{
-			Scope:   api.ScopeAdmin,
+			Scope: api.ScopeAdmin, ReadsBody: true, // IPFS Cluster's client sends one, and needs the instructions
 			Summary: "Always fails, with instructions for joining a peer with a token.", Errors: []api.Code{api.CodeUnsupported}}),
 	}, s.bound(
 		ops.RemovePeer.Bind(operation.NoResponse(s.service.RemovePeer)),
