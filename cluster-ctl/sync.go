@@ -38,8 +38,8 @@ func syncCommand(p *program) *cli.Command {
 			"pins that sync did not make are never changed. " +
 			"The options stay with the name, and a later run changes only those that it gives; --ignore adds a rule. " +
 			"--publish, --force and --expire-in apply to one run. To resume an interrupted run, repeat the command.\n\n" +
-			"Examples:\n  cluster-ctl sync ./site --name website\n  cluster-ctl sync ./site --name website --keep 3 --publish www\n" +
-			"  cluster-ctl sync --list --name website",
+			"Examples:\n  cluster-ctl sync ./site --name www\n  cluster-ctl sync ./site --name www --keep 3 --publish www\n" +
+			"  cluster-ctl sync --list --name www",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "name", Aliases: []string{"n"}, Usage: "`NAME` of the versions and of their pins (required)"},
 			&cli.BoolFlag{Name: "list", Usage: "list the versions of --name, newest first, and its options; takes no PATH"},

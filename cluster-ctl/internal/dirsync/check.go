@@ -31,6 +31,9 @@ func (r *run) begin(ctx context.Context) error {
 	}
 	r.result.Published, r.namePins = name.Name, r.Publish != "" && name.PinsTargets()
 	r.published = name.Path
+	if err := r.checkRulesOfTarget(ctx, pins); err != nil {
+		return err
+	}
 	if r.namePins && (r.Params.ExpireIn > 0 || !r.Params.ExpireAt.IsZero()) {
 		r.warn(fmt.Sprintf("the name %s keeps what it publishes after the version has expired, until it points elsewhere or is removed", r.Publish))
 	}

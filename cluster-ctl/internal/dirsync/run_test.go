@@ -30,6 +30,7 @@ func TestSync(t *testing.T) {
 		"growing": testGrowing, "open-file": testOpenFile, "emptied-file": testEmptiedFile,
 		"broken-site": testBrokenSite, "shrunk": testShrunk, "shrunk-with-history": testShrunkWithHistory, "name-options": testOptionsOfTheName,
 		"saved": testSavedOptions, "saved-guarded": testSavedOptionsAreGuarded, "unsaved": testUnsavedOptions,
+		"published-rules": testRulesOfThePublishedSync,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -123,6 +123,26 @@ func testUnsavedOptions(t *testing.T, u *user) {
 	u.wantNext(Change{}, 4, 3, 4)
 }
 
+// The rules of a site also bind another sync that publishes it.
+func testRulesOfThePublishedSync(t *testing.T, u *user) {
+	must(u.CreateOwnedName(t.Context(), "www"))(t)
+	u.writeRandom("key.pem", 10)
+	publish := func(name string, change Change) error {
+		u.Params.Name = name
+		u.writeRandom(indexPage, 10)
+		o := must(u.command(change))(t)
+		o.Publish = "www"
+		_, err := Run(t.Context(), u, o)
+		return err
+	}
+	check(t, publish("www", Change{Ignore: rule("*.pem")}))
+	if err := publish("website", Change{}); !strings.Contains(fmt.Sprint(err), `the sync "www"`) {
+		t.Errorf("without the rules: %v", err)
+	}
+	u.wantVersions()
+	check(t, publish("website", Change{Ignore: rule("*.pem")}))
+}
+
 // withoutOptions is a peer of 0.6.
 type withoutOptions struct{ Cluster }
 
