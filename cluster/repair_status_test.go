@@ -18,6 +18,7 @@ func TestRepairStatus(t *testing.T) {
 			w.have(i, api.PinOptions{ReplicationFactorMin: 1 + i%2, ReplicationFactorMax: 2}, 1, 2)
 		}
 		w.have(pins, api.PinOptions{ReplicationFactorMin: 4, ReplicationFactorMax: 4}, 0, 1, 2, 3)
+		w.reportStored()
 		w.reportUsage()
 		w.down(1)
 		time.Sleep(5 * time.Second)

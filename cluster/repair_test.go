@@ -25,6 +25,21 @@ func TestRepair(t *testing.T) { testRepair(t, api.PeerDown) }
 // A peer whose external node is down is repaired like a lost peer.
 func TestRepairWithoutNode(t *testing.T) { testRepair(t, api.PeerNodeDown) }
 
+// reportStored records pin.pinned for every pin, as the leader does once it is stored. Until then a pin gets no long grace.
+func (w *world) reportStored() {
+	w.t.Helper()
+	cmd := state.SettlePinsCommand{Seen: w.state.Applied(), At: time.Now()}
+	for pin, err := range w.state.AwaitedPins(api.EventID{}, w.state.LastEvent()) {
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		cmd.Outcomes = append(cmd.Outcomes, state.PinOutcome{Accepted: pin.Accepted, Type: api.EventPinPinned})
+	}
+	if _, err := w.cluster.agreement.Propose(w.t.Context(), cmd); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
 func testRepair(t *testing.T, lost api.PeerState) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFetchWorld(t, 3, 0, nil)
@@ -37,6 +52,7 @@ func testRepair(t *testing.T, lost api.PeerState) {
 				t.Fatal(err)
 			}
 		}
+		w.reportStored()
 		w.down(1)
 		w.setState(1, lost)
 		r := w.cluster.duties.Mover()
@@ -77,6 +93,7 @@ func TestRepairRescansLostPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFetchWorld(t, 4, 0, nil)
 		w.have(1, factors(1, 2), 0, 1)
+		w.reportStored()
 		w.down(1)
 		stop := w.lead()
 		defer stop()
