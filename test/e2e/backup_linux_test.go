@@ -24,7 +24,8 @@ import (
 func TestBackupThroughTheBalancer(t *testing.T) {
 	t.Parallel()
 	d := deploy(t)
-	large := d.Alice.Shell(`head -c 24M /dev/urandom >large; cluster-ctl add -Q --name video large`)
+	// Its restore needs two copies, whichever peer dies.
+	large := d.Alice.Shell(`head -c 24M /dev/urandom >large; cluster-ctl add -Q --name video --replication-max 3 large`)
 	site := d.Bob.Shell(`mkdir site; for n in $(seq 300); do echo "page $n" >site/$n; done; cluster-ctl add -r -Q --cid-version 1 site`)
 	d.Alice.Shell(`cluster-ctl pin add --wait --name video ` + large + `
 		(! cluster-ctl backup run --target stolen 2>&1) | grep 'scope admin'; test ! -e stolen`)

@@ -31,7 +31,7 @@ func TestNginxConfiguration(t *testing.T) {
 			curl -fsS "$CLUSTER_URL/content/file$file" | grep hello
 			curl -fsS "$GATEWAY_URL$file" | grep hello
 			curl -fsS -X POST "$PROXY_URL/api/v0/cat?arg=$file" | grep hello
-			curl -fsS "$PINNING_URL/pins" | grep '"count":1'
+			curl -fsS "$PINNING_URL/pins?status=pinned,pinning" | grep '"count":1'
 		done`
 	d.Alice.Shell(readAll)
 	secret := d.Bob.Shell(`url=$(cluster-ctl upload-url create --max-size 1MiB)
